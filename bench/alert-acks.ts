@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { ChannelServer } from '../src/lab/servers/channels/channel-server.ts'
-import { WebhookManners } from '../src/lab/servers/channels/webhook.ts'
+import { WebhookEmulator } from '../src/lab/servers/channels/webhook.ts'
 import { AlertDaemon, PORT, TOKEN } from './alert-daemon.ts'
 import { type Acks, payload, postAll } from './hook-clients.ts'
 import { median } from './median.ts'
@@ -16,7 +16,7 @@ const MAX_P99_RATIO = 3
 
 /** Measures how fast the daemon durably acknowledges alerts over HTTP, compared with the same hooks without a store. */
 export const alertAcks: BenchModule = async () => {
-  const sink = await ChannelServer.open(new WebhookManners())
+  const sink = await ChannelServer.open(new WebhookEmulator())
   const daemon = await AlertDaemon.start(`${sink.url}/hook`)
   const bare = spawn(process.execPath, [fileURLToPath(new URL('./hook-without-write.ts', import.meta.url))], {
     stdio: ['pipe', 'pipe', 'inherit'],

@@ -7,13 +7,13 @@ import { AlertDaemon, PORT, TOKEN } from './alert-daemon.ts'
 import { type BenchModule, unlimited } from './row.ts'
 
 /** The number of alerts that are sent one at a time, each in its own group, to measure the latency to the sink. */
-const ALONE = 200
+const SEQUENTIAL_ALERTS = 200
 /** The number of alerts that are sent at once, in groups of ten. */
-const AT_ONCE = 2_000
-const PATIENCE_MS = 60_000
+const BURST_ALERTS = 2_000
+const ARRIVAL_TIMEOUT_MS = 60_000
 
 /** A system under test, with a function that posts alerts to it. */
-type Way = { readonly name: string; readonly post: (alerts: readonly object[]) => Promise<void> }
+type AlertReceiver = { readonly name: string; readonly post: (alerts: readonly object[]) => Promise<void> }
 
 /**
  * Compares the delivery times of the watchdog, which stores each alert first, and Alertmanager, which keeps alerts in
@@ -29,20 +29,23 @@ export const alertChain: BenchModule = async () => {
     rate: '{ burst: 1000, every: 1ms }',
   })
   try {
-    const theirs: Way = { name: 'theirs', post: (alerts) => post(`${alertmanager.url}/api/v2/alerts`, alerts) }
+    const theirs: AlertReceiver = {
+      name: 'theirs',
+      post: (alerts) => post(`${alertmanager.url}/api/v2/alerts`, alerts),
+    }
     const hook = `http://127.0.0.1:${PORT}/hooks/alertmanager`
-    const ours: Way = { name: 'ours', post: (alerts) => post(hook, asHook(alerts)) }
+    const ours: AlertReceiver = { name: 'ours', post: (alerts) => post(hook, asHook(alerts)) }
     const alone = { ours: await oneByOne(ours, sink), theirs: await oneByOne(theirs, sink) }
     const all = { ours: await allAtOnce(ours, sink), theirs: await allAtOnce(theirs, sink) }
     return [
       row(
         `p50 from POST to the sink, one alert after another (peer: Alertmanager)`,
-        at(alone.ours, 0.5),
-        at(alone.theirs, 0.5),
+        percentile(alone.ours, 0.5),
+        percentile(alone.theirs, 0.5),
       ),
-      row(`p99 of the same`, at(alone.ours, 0.99), at(alone.theirs, 0.99)),
+      row(`p99 of the same`, percentile(alone.ours, 0.99), percentile(alone.theirs, 0.99)),
       row(
-        `${AT_ONCE.toLocaleString('en')} alerts at once, in groups of ten, until the sink has them all`,
+        `${BURST_ALERTS.toLocaleString('en')} alerts at once, in groups of ten, until the sink has them all`,
         all.ours,
         all.theirs,
       ),
@@ -54,9 +57,9 @@ export const alertChain: BenchModule = async () => {
   }
 }
 
-async function oneByOne(way: Way, sink: Sink): Promise<number[]> {
+async function oneByOne(way: AlertReceiver, sink: Sink): Promise<number[]> {
   const waits: number[] = []
-  for (let index = 0; index < ALONE; index += 1) {
+  for (let index = 0; index < SEQUENTIAL_ALERTS; index += 1) {
     const id = `${way.name}-alone-${index}`
     const begun = performance.now()
     await way.post([alertOf(id, id)])
@@ -66,8 +69,8 @@ async function oneByOne(way: Way, sink: Sink): Promise<number[]> {
   return waits.sort((a, b) => a - b)
 }
 
-async function allAtOnce(way: Way, sink: Sink): Promise<number> {
-  const ids = Array.from({ length: AT_ONCE }, (_, index) => `${way.name}-all-${index}`)
+async function allAtOnce(way: AlertReceiver, sink: Sink): Promise<number> {
+  const ids = Array.from({ length: BURST_ALERTS }, (_, index) => `${way.name}-all-${index}`)
   const begun = performance.now()
   for (let index = 0; index < ids.length; index += 10) {
     await way.post(ids.slice(index, index + 10).map((id) => alertOf(id, `${way.name}-group-${index}`)))
@@ -103,7 +106,7 @@ function configuration(sink: string): string {
   ].join('\n')
 }
 
-const at = (sorted: readonly number[], part: number) => sorted[Math.floor(sorted.length * part)] ?? 0
+const percentile = (sorted: readonly number[], part: number) => sorted[Math.floor(sorted.length * part)] ?? 0
 
 function row(name: string, ours: number, peer: number) {
   return unlimited({ name, ours, peer, unit: 'ms' })
@@ -143,7 +146,7 @@ class Sink {
 
   async has(id: string): Promise<void> {
     for (const begun = performance.now(); !this.#arrived.has(id); ) {
-      if (performance.now() - begun > PATIENCE_MS) throw new Error(`${id} did not arrive`)
+      if (performance.now() - begun > ARRIVAL_TIMEOUT_MS) throw new Error(`${id} did not arrive`)
       await sleep(1)
     }
   }

@@ -28,8 +28,7 @@ export class AlertDaemon {
     channelUrl: string,
     { alerts = '', rate = '{ burst: 10, every: 20ms }' } = {},
   ): Promise<AlertDaemon> {
-    if (await somethingAnswers())
-      throw new Error(`port ${PORT} is in use, so the benchmark would measure another program`)
+    if (await isPortInUse()) throw new Error(`port ${PORT} is in use, so the benchmark would measure another program`)
     const directory = mkdtempSync(join(tmpdir(), 'bench-alerts-'))
     const file = join(directory, 'config.yaml')
     const lines = [
@@ -44,7 +43,7 @@ export class AlertDaemon {
     const env = { ...process.env, HOOK_TOKEN: TOKEN }
     const child = spawn(PROGRAM, ['run', '--config', file], { env, stdio: 'ignore' })
     const daemon = new AlertDaemon(directory, child)
-    while (!(await daemon.#answers())) await sleep(50)
+    while (!(await daemon.#isHealthy())) await sleep(50)
     return daemon
   }
 
@@ -65,7 +64,7 @@ export class AlertDaemon {
     return Number(new RegExp(`${field}:\\s+(\\d+) kB`).exec(text)?.[1] ?? 0) / 1024
   }
 
-  async #answers(): Promise<boolean> {
+  async #isHealthy(): Promise<boolean> {
     if (this.#child.exitCode !== null) throw new Error(`the daemon has ended with ${this.#child.exitCode}`)
     return fetch(`http://127.0.0.1:${PORT}/api/v1/health`).then(
       ({ ok }) => ok,
@@ -75,7 +74,7 @@ export class AlertDaemon {
 }
 
 /** Reports whether the port is in use, for example by a daemon that an earlier run left behind. */
-async function somethingAnswers(): Promise<boolean> {
+async function isPortInUse(): Promise<boolean> {
   const socket = connect({ host: '127.0.0.1', port: PORT })
   const answers = await once(socket, 'connect').then(
     () => true,

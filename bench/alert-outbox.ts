@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ChannelServer } from '../src/lab/servers/channels/channel-server.ts'
-import { WebhookManners } from '../src/lab/servers/channels/webhook.ts'
+import { WebhookEmulator } from '../src/lab/servers/channels/webhook.ts'
 import { AlertDaemon, PORT, TOKEN } from './alert-daemon.ts'
 import { payload, postAll } from './hook-clients.ts'
 import { type BenchModule, unlimited, within } from './row.ts'
@@ -16,7 +16,7 @@ type Status = { readonly inbox: number; readonly channels: readonly { readonly q
  * Queues ten thousand alerts for a channel that is down, then measures how the queue drains once the channel recovers.
  */
 export const alertOutbox: BenchModule = async () => {
-  const manners = new WebhookManners()
+  const manners = new WebhookEmulator()
   const sink = await ChannelServer.open(manners)
   sink.mode = 'reset'
   const daemon = await AlertDaemon.start(`${sink.url}/hook`)
@@ -48,7 +48,7 @@ export const alertOutbox: BenchModule = async () => {
   }
 }
 
-function alertsIn(manners: WebhookManners): number {
+function alertsIn(manners: WebhookEmulator): number {
   let count = 0
   for (const { payload: message } of manners.deliveries.values()) {
     count += (message as unknown as { alerts: readonly unknown[] }).alerts.length

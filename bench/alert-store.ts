@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { AlertRows, AlertStore } from '../src/ports/alert-store.ts'
-import { delivery, eventOn, incident, notification, within } from '../src/store/alerts/samples.ts'
+import { delivery, eventOn, incident, notification, transactOrThrow } from '../src/store/alerts/samples.ts'
 import { openStore } from '../src/store/open.ts'
 import type { Store } from '../src/store/store.ts'
 import { calibrated } from './calibration.ts'
@@ -36,7 +36,7 @@ function open(directory: string): Store {
 function fill(alerts: AlertStore, count: number): void {
   const createdMs = Date.now()
   for (let from = 0; from < count; from += 5_000) {
-    within(alerts, (rows) => {
+    transactOrThrow(alerts, (rows) => {
       for (let index = from; index < Math.min(count, from + 5_000); index += 1) queueOne(rows, index, createdMs)
     })
   }
@@ -56,7 +56,7 @@ function queueOne(rows: AlertRows, index: number, createdMs: number): void {
 function startRow(directory: string): BenchRow {
   const started = performance.now()
   const store = open(directory)
-  within(store.alerts, (rows) => {
+  transactOrThrow(store.alerts, (rows) => {
     rows.requeueSending(Date.now())
     rows.nextDueMs(Date.now())
     for (const channel of CHANNELS) rows.nextDelivery(channel, Date.now())
@@ -71,7 +71,7 @@ function startRow(directory: string): BenchRow {
 function turnMs(directory: string): number {
   const store = open(directory)
   const turn = () =>
-    within(store.alerts, (rows) => {
+    transactOrThrow(store.alerts, (rows) => {
       const next = rows.nextDelivery('discord', Date.now())
       if (next !== undefined) rows.updateDelivery({ ...next, attempts: 1, dueMs: Date.now() + 60_000 })
       rows.nextDeliveryMs('discord')

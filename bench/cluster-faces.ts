@@ -1,7 +1,7 @@
 import { Agent, get } from 'node:http'
 import { largeViews } from '../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../test/faces/fake-cluster.ts'
-import { serving } from '../test/faces/serving.ts'
+import { startTestServer } from '../test/faces/serving.ts'
 import { calibrated } from './calibration.ts'
 import type { BenchModule, BenchRow } from './row.ts'
 
@@ -17,9 +17,9 @@ const LIMIT_MS = 10
  * Measures complete HTTP scrapes over loopback. The cluster's views are new each time, so no cached result is reused.
  * The server and the client share this thread, so the CPU time covers both.
  */
-export const clusterFaces: BenchModule = async () => {
+export const clusterScrapes: BenchModule = async () => {
   const cluster = new FakeCluster(largeViews(NODES, GUESTS))
-  const served = await serving()
+  const served = await startTestServer()
   served.daemon.watched = [cluster]
   const agent = new Agent({ keepAlive: true, maxSockets: 1 })
   const scrape = async (path: string) => {

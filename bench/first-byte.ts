@@ -16,13 +16,13 @@ const VICTIM = 'pve2'
  */
 export async function firstByte(): Promise<readonly BenchRow[]> {
   const took: number[] = []
-  for (let run = 0; run < RUNS; run += 1) took.push(await once())
+  for (let run = 0; run < RUNS; run += 1) took.push(await measureOnce())
   const row = (name: string, ms: number) =>
     calibrated(`first byte to the strip after the deciding probe, ${name} of ${RUNS}`, ms, LIMIT_MS)
   return [row('median', median(took)), row('slowest', Math.max(...took))]
 }
 
-async function once(): Promise<number> {
+async function measureOnce(): Promise<number> {
   const clock = new SystemClock()
   const site = await LabSite.open({ realMs: () => clock.now().monoMs })
   site.configure((configuration) => ({
@@ -43,7 +43,7 @@ async function once(): Promise<number> {
     })
     await site.lab.act({ kind: 'hang', host: VICTIM })
     const strip = site.lab.strip('strip')
-    const contact = () => (decidedMs === 0 ? undefined : strip.contacts().find((atMs) => atMs >= decidedMs))
+    const contact = () => (decidedMs === 0 ? undefined : strip.exchangeTimes().find((atMs) => atMs >= decidedMs))
     await until(() => contact() !== undefined, 30_000)
     return (contact() ?? Number.POSITIVE_INFINITY) - decidedMs
   } finally {

@@ -1,13 +1,13 @@
 // `npm run bench` prints each measurement beside its peer, and exits with 1 if a limit is missed.
 // `npm run bench -- probing` runs only the parts named. docs/benchmarks.md describes them.
 import { delimiter, dirname } from 'node:path'
-import { bringPeers } from '../scripts/peers.ts'
+import { installPeers } from '../scripts/peers.ts'
 import { peer } from '../test/peers/find-peer.ts'
 import { alertAcks } from './alert-acks.ts'
 import { alertChain } from './alert-chain.ts'
 import { alertOutbox } from './alert-outbox.ts'
 import { alertStore } from './alert-store.ts'
-import { clusterFaces } from './cluster-faces.ts'
+import { clusterScrapes } from './cluster-faces.ts'
 import { daemonMemory } from './daemon-memory.ts'
 import { firstByte } from './first-byte.ts'
 import { growing } from './growth/growing.ts'
@@ -36,7 +36,7 @@ const MODULES: Record<string, BenchModule> = {
   'alert-chain': alertChain,
   proxmox,
   'proxmox-memory': proxmoxMemory,
-  'cluster-faces': clusterFaces,
+  'cluster-faces': clusterScrapes,
   ups,
   pair,
   'page-load': pageLoad,
@@ -77,7 +77,7 @@ async function measure([name, run]: readonly [string, BenchModule]): Promise<voi
 
 /** Adds the fping that was downloaded for the tests to PATH, so that the daemon finds it as if it were installed. */
 async function usePeers(): Promise<void> {
-  if ('missing' in peer('fping')) await bringPeers((line) => console.error(line))
+  if ('missing' in peer('fping')) await installPeers((line) => console.error(line))
   const fping = peer('fping')
   if ('path' in fping) process.env.PATH = `${process.env.PATH ?? ''}${delimiter}${dirname(fping.path)}`
 }

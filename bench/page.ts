@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Browser, CDPSession, Page } from 'playwright-core'
 import { bundlePage } from '../scripts/page/bundle.ts'
-import { applyUpdate, type Overview, PAGE_PATHS, type Update } from '../src/api/page.ts'
+import { applyUpdate, type Overview, type OverviewUpdate, PAGE_PATHS } from '../src/api/page.ts'
 import { homeLabWithUps } from '../src/lab/world/index.ts'
 import { launchBrowser, openTab, SCREENS } from '../test/page/browser.ts'
 import { PageSite } from '../test/page/page-site.ts'
@@ -34,7 +34,7 @@ export const page: BenchModule = async () => {
   {
     await using site = await PageSite.open({ pace: 1 })
     rows.push(
-      await firstReading(browser, site, 'headline', 1_000),
+      await timeToRender(browser, site, 'headline', 1_000),
       await delay(browser, site),
       ...(await growth(browser, site)),
     )
@@ -42,8 +42,8 @@ export const page: BenchModule = async () => {
   await using site = await largeSite()
   return [
     ...rows,
-    await firstReading(browser, site, 'headline'),
-    await firstReading(browser, site, 'whole overview'),
+    await timeToRender(browser, site, 'headline'),
+    await timeToRender(browser, site, 'whole overview'),
     await scrolling(browser, site.url, '1,000 hosts', 'host-1', 'host-994'),
     await scrolling(browser, `${site.url}#/guests`, '500 guests', 'guest-1', 'guest-499'),
   ]
@@ -91,7 +91,7 @@ async function slowPhone(browser: Browser): Promise<Page> {
 }
 
 /** Measures the time from navigation with an empty cache to the end of the first frame that shows the given part. */
-async function firstReading(
+async function timeToRender(
   browser: Browser,
   site: PageSite,
   part: keyof typeof PARTS,
@@ -183,7 +183,7 @@ async function feed({ overview, from, to }: { overview: Overview; from: number; 
     const sentence = `Update ${n}.`
     const hosts = overview.hosts.map((host) => ({ ...host, watts: n % 300, remarks: n % 2 ? [sentence] : [] }))
     const alert = { ...overview.alerts[0]!, id: n, summary: sentence }
-    const update: Update = {
+    const update: OverviewUpdate = {
       version: 'bench',
       now: Date.now(),
       sections: {

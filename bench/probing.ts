@@ -45,8 +45,8 @@ export async function probing(): Promise<(BenchRow | BenchSkip)[]> {
 async function icmpCpu(): Promise<BenchRow> {
   const probe = await icmp.create()
   const targets = icmpTargets(ICMP_TARGETS)
-  await mustLive(probe, targets.slice(0, 100))
-  const { own, children } = await cpuOf(() => mustLive(probe, targets))
+  await expectAllAlive(probe, targets.slice(0, 100))
+  const { own, children } = await cpuOf(() => expectAllAlive(probe, targets))
   const peer = (await cpuOf(fpingAlone)).children
   const name = `${ICMP_TARGETS.toLocaleString('en')} ICMP targets, one round (peer: fping alone)`
   return atMost(MAX_ICMP_RATIO, { name, ours: own + children, peer, unit: 'CPU s' })
@@ -65,7 +65,7 @@ async function httpsCpu(port: number): Promise<BenchRow> {
   const probe = await https.create()
   const targets = httpsTargets(HTTPS_BATCH, port)
   const pair = async () => ({
-    ours: (await cpuMsOf(() => mustLive(probe, targets))) / HTTPS_BATCH,
+    ours: (await cpuMsOf(() => expectAllAlive(probe, targets))) / HTTPS_BATCH,
     peer: (await cpuMsOf(() => bareConnects(port, HTTPS_BATCH))) / HTTPS_BATCH,
   })
   // The first pair pays for compiling the code.
@@ -121,7 +121,10 @@ function memory(port: number): BenchRow {
   }
 }
 
-async function mustLive<Settings>(probe: Probe<Settings>, targets: readonly ProbeTarget<Settings>[]): Promise<void> {
+async function expectAllAlive<Settings>(
+  probe: Probe<Settings>,
+  targets: readonly ProbeTarget<Settings>[],
+): Promise<void> {
   const answers = await probe.round(targets, ROUND_MS, new AbortController().signal)
   const failed = answers.filter(({ says }) => says !== 'life')
   const [first] = failed

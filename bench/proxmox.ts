@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { PacedClock } from '../src/app/system-clock.ts'
-import { Disclosed } from '../src/config/secret.ts'
+import { InMemorySecret } from '../src/config/secret.ts'
 import { elapsedMs } from '../src/core/time.ts'
 import type { ClusterWatch } from '../src/ports/cluster.ts'
 import { watchCluster } from '../src/proxmox/watch.ts'
@@ -86,7 +86,7 @@ async function watching<T>(
     {
       cluster: 'bench',
       endpoints: server.ports.map((port) => ({ url: `https://127.0.0.1:${port}` })),
-      auth: { kind: 'token', id: 'watchdog@pve!bench', secret: new Disclosed('x') },
+      auth: { kind: 'token', id: 'watchdog@pve!bench', secret: new InMemorySecret('x') },
       tls: { verify: false },
       pollMs: POLL_MS,
       timeoutMs: 10_000,

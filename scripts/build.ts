@@ -19,13 +19,16 @@ const DATA = {
 }
 
 /** Finds the entry points, such as workers, that the code starts with `new URL('./NAME.ts', import.meta.url)`. */
-function ownPrograms(): Readonly<Record<string, string>> {
+function findEntryPoints(): Readonly<Record<string, string>> {
   const sources = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
   const found = sources
     .filter((path) => path.endsWith('.ts') && !path.endsWith('.test.ts') && !path.includes('/testing/'))
     .flatMap((path) => {
       const text = readFileSync(join(root, 'src', path), 'utf8')
-      return [...text.matchAll(OWN_PROGRAM)].map(([, name = '']) => [name, join('src', dirname(path), `${name}.ts`)])
+      return [...text.matchAll(ENTRY_POINT_URL)].map(([, name = '']) => [
+        name,
+        join('src', dirname(path), `${name}.ts`),
+      ])
     })
   const programs = Object.fromEntries(found)
   const hidden = found.find(([name = '', path]) => programs[name] !== path)
@@ -33,13 +36,13 @@ function ownPrograms(): Readonly<Record<string, string>> {
   return programs
 }
 
-const OWN_PROGRAM = /new URL\('\.\/([\w-]+)\.ts', import\.meta\.url\)/g
+const ENTRY_POINT_URL = /new URL\('\.\/([\w-]+)\.ts', import\.meta\.url\)/g
 
-const pointToBuilt: Plugin = {
+const rewriteEntryPointUrls: Plugin = {
   name: 'own-programs',
   transform: {
     filter: { id: /\.ts$/, code: 'import.meta.url' },
-    handler: (code) => ({ code: code.replace(OWN_PROGRAM, "new URL('./$1.js', import.meta.url)"), map: null }),
+    handler: (code) => ({ code: code.replace(ENTRY_POINT_URL, "new URL('./$1.js', import.meta.url)"), map: null }),
   },
 }
 
@@ -55,7 +58,7 @@ function onlyAscii(code: string): string {
  * Replaces imports of Node modules with `getBuiltinModule`. An `import` evaluates every export, and one export of
  * `node:http` loads a second HTTP client, which costs time and memory at each start.
  */
-function withoutFacades(code: string): string {
+function inlineBuiltinImports(code: string): string {
   return code.replace(/^import (\w+|\{[^}]*\}) from "(node:[\w/]+)";$/gm, (_, names: string, module: string) => {
     const taken = names.replaceAll(' as ', ': ')
     return `const ${taken} = globalThis.process.getBuiltinModule("${module}");`
@@ -81,8 +84,8 @@ function licences(chunks: readonly OutputChunk[]): string {
 const { output } = await build({
   cwd: root,
   platform: 'node',
-  input: { main: 'src/main.ts', ...ownPrograms() },
-  plugins: [pointToBuilt],
+  input: { main: 'src/main.ts', ...findEntryPoints() },
+  plugins: [rewriteEntryPointUrls],
   checks: { ineffectiveDynamicImport: false },
   output: {
     dir: target,
@@ -101,7 +104,7 @@ const { output } = await build({
 })
 for (const [from, to] of Object.entries(DATA)) cpSync(join(root, from), join(target, to), { recursive: true })
 const chunks = output.filter((file) => file.type === 'chunk')
-for (const { fileName, code } of chunks) writeFileSync(join(target, fileName), onlyAscii(withoutFacades(code)))
+for (const { fileName, code } of chunks) writeFileSync(join(target, fileName), onlyAscii(inlineBuiltinImports(code)))
 const page = await bundlePage()
 mkdirSync(join(target, 'page/assets'), { recursive: true })
 for (const [path, body] of page.files) writeFileSync(join(target, 'page', path), body)

@@ -1,10 +1,10 @@
 import { HOLD_REASONS, HOLDS } from '../src/core/actions/holds.ts'
-import type { Rule } from '../src/core/actions/holds-rules.ts'
+import type { HoldRule } from '../src/core/actions/holds-rules.ts'
 
 /** Returns docs/holds.md, which shows the table of holds. */
 export function holdsPage(): Readonly<Record<string, string>> {
   const notes: string[] = []
-  const cell = (rules: readonly Rule[]) =>
+  const cell = (rules: readonly HoldRule[]) =>
     rules.map(({ code, when }) => {
       if (!notes.includes(when)) notes.push(when)
       return `\`${code}\` (${notes.indexOf(when) + 1})`

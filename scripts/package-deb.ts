@@ -56,7 +56,7 @@ function dateOf(): Date {
   return seconds === '' ? statSync(join(root, 'package.json')).mtime : new Date(Number(seconds) * 1000)
 }
 
-function lay(stage: string, files: readonly PackageFile[]): void {
+function writeFiles(stage: string, files: readonly PackageFile[]): void {
   for (const file of files) {
     const path = join(stage, file.path)
     mkdirSync(dirname(path), { recursive: true })
@@ -66,13 +66,17 @@ function lay(stage: string, files: readonly PackageFile[]): void {
   }
 }
 
-function control(stage: string, files: readonly PackageFile[], fields: Readonly<Record<string, string>>): void {
+function writeControlFiles(
+  stage: string,
+  files: readonly PackageFile[],
+  fields: Readonly<Record<string, string>>,
+): void {
   const source = (name: string) => readFileSync(join(root, 'deploy/debian', name), 'utf8')
   const contents = files.filter((file) => 'content' in file)
   const kilobytes = contents.reduce((sum, { content }) => sum + Math.ceil(Buffer.byteLength(content) / 1024), 0)
   const all: Readonly<Record<string, string>> = { ...fields, INSTALLED_SIZE: String(kilobytes) }
   const sums = contents.map(({ path, content }) => `${createHash('md5').update(content).digest('hex')}  ${path}\n`)
-  lay(join(stage, 'DEBIAN'), [
+  writeFiles(join(stage, 'DEBIAN'), [
     {
       path: 'control',
       content: source('control').replaceAll(/@(\w+)@/g, (_, name: string) => all[name] ?? ''),
@@ -88,7 +92,13 @@ function control(stage: string, files: readonly PackageFile[], fields: Readonly<
   ])
 }
 
-function make(architecture: Architecture, version: string, date: Date, output: string, isQuick: boolean): string {
+function buildPackage(
+  architecture: Architecture,
+  version: string,
+  date: Date,
+  output: string,
+  isQuick: boolean,
+): string {
   const stage = mkdtempSync(join(tmpdir(), 'proxmox-watchdog-deb-'))
   try {
     // The build goes to a temporary directory, so that it does not conflict with an existing dist/.
@@ -103,8 +113,8 @@ function make(architecture: Architecture, version: string, date: Date, output: s
       date,
       maintainer,
     })
-    lay(stage, files)
-    control(stage, files, { VERSION: version, ARCHITECTURE: architecture, MAINTAINER: maintainer })
+    writeFiles(stage, files)
+    writeControlFiles(stage, files, { VERSION: version, ARCHITECTURE: architecture, MAINTAINER: maintainer })
     // The modes of directories would otherwise depend on the umask.
     for (const entry of readdirSync(stage, { recursive: true, withFileTypes: true })) {
       if (entry.isDirectory()) chmodSync(join(entry.parentPath, entry.name), 0o755)
@@ -149,7 +159,7 @@ function main(): number {
   const own: Architecture = process.arch === 'arm64' ? 'arm64' : 'amd64'
   const named = positionals.filter((word) => word !== 'node') as Architecture[]
   for (const architecture of positionals.length > 0 ? named : [own]) {
-    const file = make(architecture, version, date, output, values.quick)
+    const file = buildPackage(architecture, version, date, output, values.quick)
     console.log(`${file} (${Math.round(statSync(file).size / 1e6)} MB)`)
   }
   const forNodes = join(output, `${PACKAGE}_${version}_all.deb`)

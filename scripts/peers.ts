@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Apt } from './peers/apt.ts'
 import { RECIPES } from './peers/recipes.ts'
-import { executable, type Found, unpack } from './peers/unpack.ts'
+import { executable, type PeerLocation, unpack } from './peers/unpack.ts'
 
 const CACHE = fileURLToPath(new URL('../.cache/peers', import.meta.url))
 const BUDGET_MS = 1_200_000
@@ -14,7 +14,7 @@ const BUDGET_MS = 1_200_000
  * The result goes to `.cache/peers/peers.json`, which maps each name to an absolute path or null and lists `reasons`
  * for missing programs. If a program is unavailable, its tests are skipped with that reason.
  */
-export async function bringPeers(report: (line: string) => void): Promise<void> {
+export async function installPeers(report: (line: string) => void): Promise<void> {
   mkdirSync(CACHE, { recursive: true })
   const signal = AbortSignal.timeout(BUDGET_MS)
   const apt = new Apt(join(CACHE, 'apt'), signal)
@@ -24,7 +24,7 @@ export async function bringPeers(report: (line: string) => void): Promise<void> 
   for (const recipe of RECIPES) {
     const isUnpacked = recipe.ownRoot === true || recipe.alwaysUnpacked === true || process.env.PEERS_UNPACK === '1'
     const installed = isUnpacked ? undefined : findInstalled(recipe.name)
-    const found: Found = installed
+    const found: PeerLocation = installed
       ? { path: installed }
       : recipe.ownRoot && process.getuid?.() !== 0
         ? { reason: 'only root can run a separate Debian system' }
@@ -51,4 +51,4 @@ function findInstalled(name: string): string | undefined {
     .find(executable)
 }
 
-if (import.meta.main) await bringPeers((line) => console.error(line))
+if (import.meta.main) await installPeers((line) => console.error(line))

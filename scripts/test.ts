@@ -4,10 +4,10 @@ import { constants, tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseCLI } from 'vitest/node'
-import { bringPeers } from './peers.ts'
+import { installPeers } from './peers.ts'
 import { buildProgram } from './test/built-program.ts'
 import { DEEP, needsPeers, SUITE_VARIABLE, SUITES, testFiles } from './test/suites.ts'
-import { closingLines, type Named, SUMMARY_FILE, type Summary } from './test/summary.ts'
+import { closingLines, SUMMARY_FILE, type Summary, type TestNote } from './test/summary.ts'
 
 /**
  * Runs one suite of tests, and ends with a line of counts. The first argument names the suite; the others go to vitest.
@@ -25,10 +25,10 @@ const CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = {
   lint: ['biome', 'check', '.'],
 }
 
-type Ended = { readonly exitCode: number; readonly why: string }
+type ToolResult = { readonly exitCode: number; readonly why: string }
 
 /** Runs a development tool on this Node version, forwards signals to it, and waits until it exits. */
-function tool(name: string, args: readonly string[], env: Record<string, string> = {}): Promise<Ended> {
+function tool(name: string, args: readonly string[], env: Record<string, string> = {}): Promise<ToolResult> {
   if (stoppedBy) return Promise.resolve({ exitCode: 1, why: stoppedBy })
   const path = `${dirname(process.execPath)}${delimiter}${process.env.PATH ?? ''}`
   const child = spawn(join(root, 'node_modules/.bin', name), args, {
@@ -42,7 +42,7 @@ function tool(name: string, args: readonly string[], env: Record<string, string>
   }
   for (const signal of signals) process.on(signal, forward)
   return new Promise((resolve) => {
-    const done = (ended: Ended) => {
+    const done = (ended: ToolResult) => {
       for (const signal of signals) process.off(signal, forward)
       resolve(ended)
     }
@@ -91,8 +91,8 @@ const isQuick = isWhole && suite === 'quick'
 const checks = isQuick ? Object.entries(CHECKS) : []
 if (checks.length > 0) console.log('Checking types and lint.')
 const checked = checks.map(async ([name, [program, ...words]]) => ({ name, ...(await tool(program, words)) }))
-if (!isQuick && files.some(needsPeers)) await bringPeers((line) => console.error(line))
-const failedChecks: Named[] = (await Promise.all(checked)).filter(({ exitCode }) => exitCode !== 0)
+if (!isQuick && files.some(needsPeers)) await installPeers((line) => console.error(line))
+const failedChecks: TestNote[] = (await Promise.all(checked)).filter(({ exitCode }) => exitCode !== 0)
 // Without a build the tests run the source. That is quicker for a few files, and source that fails its checks may not build.
 const BUILT_PROGRAM = isWhole && failedChecks.length === 0 && !stoppedBy ? buildProgram() : ''
 const deeper = suite === 'deep' ? Object.assign({}, ...Object.values(DEEP), process.env) : {}

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { holdsPage } from '../scripts/holds-page.ts'
 import { type ActionPurpose, HOLD_REASONS, HOLDS, holdsOn } from '../src/core/actions/holds.ts'
-import type { Target } from '../src/core/actions/holds-rules.ts'
+import type { HoldTarget } from '../src/core/actions/holds-rules.ts'
 import { decide } from '../src/core/decide.ts'
 import { decidePaired } from '../src/core/pair/decide.ts'
 import { makeRequest } from '../src/core/power/requests.ts'
@@ -11,19 +11,19 @@ import type { PowerRequest } from '../src/core/state/features/power.ts'
 import type { PowerOutage } from '../src/core/state/features/ups.ts'
 import type { Order, State } from '../src/core/state/types.ts'
 import { NOON } from './faces/clock.ts'
-import { calm } from './faces/situation.ts'
+import { healthySiteState } from './faces/situation.ts'
 import { onBattery, outageOf, UPS } from './faces/ups-situation.ts'
 
 const PURPOSES = Object.keys(HOLDS) as ActionPurpose[]
-const PVE2: Target = { cluster: 'home', node: 'pve2', host: 'pve2' }
+const PVE2: HoldTarget = { cluster: 'home', node: 'pve2', host: 'pve2' }
 
-function edited(change: (draft: Draft) => void, state = calm()): State {
+function edited(change: (draft: Draft) => void, state = healthySiteState()): State {
   const draft = new Draft(state, NOON)
   change(draft)
   return draft.state
 }
 
-const ordered = (order: Order) => decide(calm(), { kind: 'operator', order }, NOON).state
+const ordered = (order: Order) => decide(healthySiteState(), { kind: 'operator', order }, NOON).state
 const paused = (target: string) => ordered({ order: 'pause', target, by: 'anna', reason: 'a test' })
 const requested = (fields: Pick<PowerRequest, 'target' | 'purpose' | 'goal' | 'blocks'>) =>
   edited((draft) => makeRequest(draft, { ...fields, by: 'anna', reason: 'a test', until: 'release' }))
@@ -32,11 +32,11 @@ const inDryRun = (state: State): State => ({ ...state, policy: { ...state.policy
 
 function installing(run: object = {}): State {
   const hosts = [{ host: 'pve2', upgrade: { state: 'running' } }]
-  return calm({ updateRuns: { run: { hosts, ...run } } as unknown as State['updateRuns'] })
+  return healthySiteState({ updateRuns: { run: { hosts, ...run } } as unknown as State['updateRuns'] })
 }
 
 function onMainsAgain(outage: PowerOutage): State {
-  const state = onBattery(calm())
+  const state = onBattery(healthySiteState())
   const rack = { ...state.upsUnits.rack!, supply: 'mains' as const }
   return { ...state, upsUnits: { rack }, powerOutages: { [outage.id]: { ...outage, phase: 'returning' } } }
 }
@@ -44,7 +44,7 @@ function onMainsAgain(outage: PowerOutage): State {
 function follower(): State {
   const policy = { witnesses: 0, aloneForMs: 0, whenAlone: 'act' } as const
   const pair = { role: 'follower', refusal: 'b leads.', policy, vantages: {} } as const
-  return decidePaired(calm(), { kind: 'pair', pair }, NOON).state
+  return decidePaired(healthySiteState(), { kind: 'pair', pair }, NOON).state
 }
 
 type Expected = Partial<Record<ActionPurpose, string>>
@@ -65,8 +65,8 @@ const ON_BATTERY = { ...POWER_FAILURE, ...all('ups-on-battery', ...CYCLES, 'swit
 const diskFull = () => edited((draft) => draft.putRound({ storeOk: false }))
 
 /** A purpose that a situation does not name must be free to act in it. */
-const SITUATIONS: [string, () => State, Expected, Target?][] = [
-  ['everything is healthy', calm, {}],
+const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
+  ['everything is healthy', healthySiteState, {}],
   ['another instance leads', follower, allBut('not-leader', 'patching')],
   ['the disk is full', diskFull, allBut('store-unavailable', 'missed-start', 'patching', 'arm-ha', 'order')],
   ['the disk has filled up since the action was stored', diskFull, {}, { ...PVE2, stored: true }],
@@ -117,12 +117,12 @@ const SITUATIONS: [string, () => State, Expected, Target?][] = [
   ],
   [
     'guests are being patched',
-    calm,
+    healthySiteState,
     all('guest-patching', 'guest-recovery', 'update-take-out'),
     { ...PVE2, patching: true },
   ],
-  ['mains has only just failed', () => ({ ...onBattery(calm()), powerOutages: {} }), ON_BATTERY],
-  ['the plan shuts hosts down', () => onBattery(calm()), { ...ON_BATTERY, 'arm-ha': 'power-failure' }],
+  ['mains has only just failed', () => ({ ...onBattery(healthySiteState()), powerOutages: {} }), ON_BATTERY],
+  ['the plan shuts hosts down', () => onBattery(healthySiteState()), { ...ON_BATTERY, 'arm-ha': 'power-failure' }],
   [
     'mains has returned and the host is still off',
     () => onMainsAgain(outageOf({ step: 'off' })),
@@ -136,10 +136,10 @@ const SITUATIONS: [string, () => State, Expected, Target?][] = [
   ],
   [
     'the UPS has never responded',
-    () => calm({ policy: { ...calm().policy, ups: UPS } }),
+    () => healthySiteState({ policy: { ...healthySiteState().policy, ups: UPS } }),
     all('ups-unknown', ...CYCLES, 'update-take-out'),
   ],
-  ['the mode is dry-run', () => inDryRun(calm()), DRY_RUN],
+  ['the mode is dry-run', () => inDryRun(healthySiteState()), DRY_RUN],
   [
     'dry-run is forced',
     () => edited((draft) => draft.putMeta({ forcedDryRun: 'The state was lost.' })),
@@ -171,8 +171,10 @@ test('every rule in every cell of the table of holds applies in at least one sit
 })
 
 test('after a switch to dry-run the power failure plan finishes its stage, but begins no other', () => {
-  expect(holdsOn(inDryRun(onBattery(calm())), 'power-stage', PVE2, NOON)).toMatchObject([{ code: 'dry-run' }])
-  expect(holdsOn(inDryRun(onBattery(calm())), 'power-failure', PVE2, NOON)).toEqual([])
+  expect(holdsOn(inDryRun(onBattery(healthySiteState())), 'power-stage', PVE2, NOON)).toMatchObject([
+    { code: 'dry-run' },
+  ])
+  expect(holdsOn(inDryRun(onBattery(healthySiteState())), 'power-failure', PVE2, NOON)).toEqual([])
 })
 
 test('an update stops for dry-run, and waits for a pause', () => {

@@ -115,8 +115,9 @@ describe('the import rules', () => {
     ['src/app/proxmox/a.ts', '../../proxmox/api/endpoint.ts'],
     ['src/app/updates/a.ts', '../../ssh/updates/host-updater.ts'],
     ['src/app/daemon.ts', '../ssh/run-script.ts'],
-  ])('%s may not import %s', (path, specifier) => 
-    expect(forbidden(path, specifier)).toBeTypeOf('string'))
+  ])('%s may not import %s', (path, specifier) => {
+    expect(forbidden(path, specifier)).toBeTypeOf('string')
+  })
 
   test.each([
     ['src/core/a/b.ts', '../time.ts'],
@@ -137,14 +138,16 @@ describe('the import rules', () => {
     ['src/engine/actions/a.ts', '../../ports/write-access.ts'],
     ['src/engine/guests/a.ts', '../../ports/actions.ts'],
     ['src/app/proxmox/clients.ts', '../../proxmox/watch.ts'],
-  ])('%s may import %s', (path, specifier) => 
-    expect(forbidden(path, specifier)).toBeUndefined())
+  ])('%s may import %s', (path, specifier) => {
+    expect(forbidden(path, specifier)).toBeUndefined()
+  })
 
   test('the import scanner recognizes every form of import', () => {
     const source = `import 'a'\nimport type { X } from "b"\nexport * from 'c'\nimport {\n  d,\n} from 'd'
       const e = await import('e')\n// import 'f'\n/** from 'g' */\nconst text = "from 'h'"`
     expect(importsOf(source).sort()).toEqual(['a', 'b', 'c', 'd', 'e'])
-  }))
+  })
+})
 
 describe.skipIf(reason)('documentation', () => {
   const architecture = files.includes('ARCHITECTURE.md') ? text('ARCHITECTURE.md') : undefined

@@ -8,33 +8,33 @@ import { type Started, startDaemon } from '../../src/app/start.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import type { AlertUpdate } from '../../src/core/alert-catalog/types.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
-import { WebhookManners } from '../../src/lab/servers/channels/webhook.ts'
+import { WebhookEmulator } from '../../src/lab/servers/channels/webhook.ts'
 import { alertUpdate } from '../../src/store/alerts/samples.ts'
 import type { BenchModule } from '../row.ts'
-import { grown } from './grown.ts'
+import { measureGrowth } from './grown.ts'
 
 const ALERTS = { of: 'alerts', usual: 500 }
-const A_POST = 10
+const ALERTS_PER_POST = 10
 const FIRST_PORT = 18_800
 
 /** Measures accepting alerts while their channel is down, and restarting with those alerts queued. */
 export const growingAlerts: BenchModule = async () => {
-  const sink = await ChannelServer.open(new WebhookManners())
+  const sink = await ChannelServer.open(new WebhookEmulator())
   sink.mode = 'reset'
   const directory = mkdtempSync(join(tmpdir(), 'bench-growing-alerts-'))
   const states = new Map<number, string>()
   try {
-    const takenIn = await grown({
+    const takenIn = await measureGrowth({
       ...ALERTS,
       name: 'taking alerts in, until each is queued',
       prepare: async (count, index) => {
         const state = mkdtempSync(join(directory, 'state-'))
         states.set(count, state)
         const started = await start(state, sink.url, index)
-        return { run: () => takeIn(started, count), close: () => stop(started) }
+        return { run: () => acceptAlerts(started, count), close: () => stop(started) }
       },
     })
-    const begun = await grown({
+    const begun = await measureGrowth({
       ...ALERTS,
       name: 'start with alerts queued',
       prepare: (count, index) => {
@@ -72,18 +72,20 @@ async function start(stateDirectory: string, sink: string, index: number): Promi
   return started
 }
 
-async function takeIn(started: Started, count: number): Promise<void> {
-  for (let from = 0; from < count; from += A_POST) {
-    const outcome = await started.daemon.alerting.accept(Array.from({ length: A_POST }, (_, at) => alertOf(from + at)))
+async function acceptAlerts(started: Started, count: number): Promise<void> {
+  for (let from = 0; from < count; from += ALERTS_PER_POST) {
+    const outcome = await started.daemon.alerting.accept(
+      Array.from({ length: ALERTS_PER_POST }, (_, at) => alertOf(from + at)),
+    )
     if (!outcome.ok) throw new Error(outcome.sentence)
   }
   await settled(started)
 }
 
 const alertOf = (index: number): AlertUpdate =>
-  alertUpdate(`Alert${Math.floor(index / A_POST)}`, {
+  alertUpdate(`Alert${Math.floor(index / ALERTS_PER_POST)}`, {
     fingerprint: index.toString(16).padStart(16, '0'),
-    labels: { alertname: `Alert${Math.floor(index / A_POST)}`, instance: `host${index}` },
+    labels: { alertname: `Alert${Math.floor(index / ALERTS_PER_POST)}`, instance: `host${index}` },
     startsMs: Date.now(),
   })
 

@@ -6,24 +6,24 @@ import { createMetrics } from '../../src/http/metrics/metrics.ts'
 import { renderPve } from '../../src/http/pve/render.ts'
 import { scopeOf } from '../../src/http/pve/target.ts'
 import { clusterOf } from '../../src/http/views/cluster.ts'
-import { clustersNow } from '../../src/http/views/cluster-models.ts'
+import { currentClusters } from '../../src/http/views/cluster-models.ts'
 import { NOON } from '../../test/faces/clock.ts'
 import { largeViews } from '../../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../../test/faces/fake-cluster.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { PowerNight } from '../../test/sim/power/power-night.ts'
 import type { BenchModule, BenchRow } from '../row.ts'
-import { grown, once, type Sized } from './grown.ts'
+import { measureGrowth, memoizeBySize, type ScalingBenchmark } from './grown.ts'
 import { UPDATE_PLAN } from './update-plan.ts'
 
 const NODES = 5
 /** The number of guests per host in the power failure benchmark. */
-const GUESTS_A_HOST = 10
+const GUESTS_PER_HOST = 10
 const SETTLED_S = 300
 /** The simulated time on battery, which ends before the first host is shut down. */
 const ON_BATTERY_MS = 4 * 60_000
 
-const viewsAt = once((guests) => largeViews(NODES, guests))
+const viewsAt = memoizeBySize((guests) => largeViews(NODES, guests))
 
 /** Creates a cluster with fresh views, so that no cached evaluation is reused. */
 const clusterAt = (guests: number) => new FakeCluster(structuredClone(viewsAt(guests)))
@@ -35,7 +35,7 @@ function daemonAt(guests: number): FakeDaemon {
 }
 
 const GUESTS = { of: 'guests', usual: 500 }
-const PARTS: readonly Sized[] = [
+const PARTS: readonly ScalingBenchmark[] = [
   {
     ...GUESTS,
     name: 'evaluating the cluster and its alerts',
@@ -65,7 +65,7 @@ const PARTS: readonly Sized[] = [
     name: 'the view of the cluster',
     prepare: (guests) => {
       const daemon = daemonAt(guests)
-      return { run: () => JSON.stringify(clustersNow(daemon).map(({ model }) => clusterOf(model))) }
+      return { run: () => JSON.stringify(currentClusters(daemon).map(({ model }) => clusterOf(model))) }
     },
   },
   {
@@ -83,7 +83,7 @@ const PARTS: readonly Sized[] = [
       const daemon = daemonAt(guests)
       return {
         run: () => {
-          const found = scopeOf(clustersNow(daemon), undefined)
+          const found = scopeOf(currentClusters(daemon), undefined)
           if (!found.ok) throw new Error(found.sentence)
           return renderPve(found.scope, { cluster: true, node: true })
         },
@@ -110,10 +110,13 @@ const PARTS: readonly Sized[] = [
   },
 ]
 
-const powerSiteAt = once((count) => {
+const powerSiteAt = memoizeBySize((count) => {
   const hosts = Array.from({ length: count }, (_, index) => ({ name: `pve${index}` }))
   const guests = hosts.flatMap(({ name: host }, at) =>
-    Array.from({ length: GUESTS_A_HOST }, (_, index) => ({ id: `qemu/${1_000 + at * GUESTS_A_HOST + index}`, host })),
+    Array.from({ length: GUESTS_PER_HOST }, (_, index) => ({
+      id: `qemu/${1_000 + at * GUESTS_PER_HOST + index}`,
+      host,
+    })),
   )
   const stages = [{ name: 'all', afterMs: 300_000, shedTags: [], hosts: hosts.map(({ name }) => name) }]
   const site = new PowerNight({ world: { hosts, guests, batteryS: 36_000 }, ups: { stages } })
@@ -123,6 +126,6 @@ const powerSiteAt = once((count) => {
 
 export const growingClusters: BenchModule = async () => {
   const rows: BenchRow[] = []
-  for (const part of PARTS) rows.push(await grown(part))
+  for (const part of PARTS) rows.push(await measureGrowth(part))
   return rows
 }

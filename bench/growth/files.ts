@@ -6,15 +6,20 @@ import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import { createLog } from '../../src/app/log.ts'
 import { startDaemon } from '../../src/app/start.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
-import { judgeFiles } from '../../src/cli/journal/judge.ts'
+import { analyzeRebootFiles } from '../../src/cli/journal/judge.ts'
 import { breadcrumb } from '../../src/store/samples.ts'
 import type { BenchModule } from '../row.ts'
-import { grown, type Work } from './grown.ts'
+import { measureGrowth, type Work } from './grown.ts'
 
 /** Measures how the cost grows with the number and size of files. */
 export const growingFiles: BenchModule = async () => [
-  await grown({ name: 'start, until the first ON is under way', of: 'breadcrumbs', usual: 1_000, prepare: start }),
-  await grown({ name: 'why --journal', of: 'lines', usual: 20_000, prepare: why }),
+  await measureGrowth({
+    name: 'start, until the first ON is under way',
+    of: 'breadcrumbs',
+    usual: 1_000,
+    prepare: start,
+  }),
+  await measureGrowth({ name: 'why --journal', of: 'lines', usual: 20_000, prepare: why }),
 ]
 
 /** All breadcrumbs are read and sorted before the first is acted on. The others follow at a fixed rate. */
@@ -52,7 +57,7 @@ function why(count: number): Work {
   writeFileSync(journal, lines.join(''))
   return {
     async run() {
-      const judged = await judgeFiles({ journal }, undefined)
+      const judged = await analyzeRebootFiles({ journal }, undefined)
       if (!judged.ok) throw new Error(judged.sentence)
     },
     close: () => rmSync(directory, { recursive: true, force: true }),

@@ -4,11 +4,11 @@ import { atMost, type BenchRow } from '../row.ts'
 
 /** Ten times the input may take this many times as long. Quadratic growth would give a hundred. */
 const MAX_GROWTH = 15
-const TIMES = 10
+const SCALE_FACTOR = 10
 /** Pairs are measured for this long, preparation included. */
 const BUDGET_MS = 1_500
 /** A miss may be noise, so it is only reported after this many pairs. */
-const PAIRS_OF_MISS = 5
+const PAIRS_BEFORE_FAILURE = 5
 /**
  * Work that is faster than this is repeated within one measurement, so that a single garbage collection does not
  * dominate it.
@@ -17,7 +17,7 @@ const MIN_MS = 40
 const REPEATS = 4
 
 /** A benchmark that can run at different sizes. `prepare` sets up one run and returns the work to measure. */
-export type Sized = {
+export type ScalingBenchmark = {
   readonly name: string
   /** The name of what is counted, such as `hosts`. `usual` is the typical count. */
   readonly of: string
@@ -34,19 +34,19 @@ export type Work = { readonly run: () => unknown; readonly close?: () => unknown
  * memory and garbage are equal and only the growth of the work remains. The pair with the median ratio counts, because
  * the speed of a shared machine varies by a third within seconds and only consecutive runs are comparable.
  */
-export async function grown({ name, of, usual, prepare }: Sized): Promise<BenchRow> {
+export async function measureGrowth({ name, of, usual, prepare }: ScalingBenchmark): Promise<BenchRow> {
   // The first run pays for compiling the code.
-  await together(prepare, usual, 1)
-  const count = (await together(prepare, usual, 1)) * TIMES < MIN_MS ? REPEATS : 1
-  const title = `${name}, ${(usual * TIMES).toLocaleString('en')} ${of} (peer: ${usual.toLocaleString('en')})`
+  await measureBatch(prepare, usual, 1)
+  const count = (await measureBatch(prepare, usual, 1)) * SCALE_FACTOR < MIN_MS ? REPEATS : 1
+  const title = `${name}, ${(usual * SCALE_FACTOR).toLocaleString('en')} ${of} (peer: ${usual.toLocaleString('en')})`
   const endMs = performance.now() + BUDGET_MS
   const pairs: Pair[] = []
   for (;;) {
-    const ours = (await together(prepare, usual * TIMES, count)) / count
-    const peer = (await together(prepare, usual, count * TIMES)) / (count * TIMES)
+    const ours = (await measureBatch(prepare, usual * SCALE_FACTOR, count)) / count
+    const peer = (await measureBatch(prepare, usual, count * SCALE_FACTOR)) / (count * SCALE_FACTOR)
     pairs.push({ ours, peer })
     const row = atMost(MAX_GROWTH, { name: title, ...medianPair(pairs), unit: 'CPU ms' })
-    if (performance.now() >= endMs && (row.ok || pairs.length >= PAIRS_OF_MISS)) return row
+    if (performance.now() >= endMs && (row.ok || pairs.length >= PAIRS_BEFORE_FAILURE)) return row
   }
 }
 
@@ -56,7 +56,7 @@ export async function grown({ name, of, usual, prepare }: Sized): Promise<BenchR
  */
 const lastRun: { works?: readonly Work[] } = {}
 
-async function together(prepare: Sized['prepare'], size: number, count: number): Promise<number> {
+async function measureBatch(prepare: ScalingBenchmark['prepare'], size: number, count: number): Promise<number> {
   const works: Work[] = []
   for (let index = 0; index < count; index += 1) works.push(await prepare(size, index))
   collectGarbage()
@@ -69,10 +69,10 @@ async function together(prepare: Sized['prepare'], size: number, count: number):
 }
 
 /** Memoizes `make` by size and by index modulo ten. */
-export function once<T>(make: (size: number, index: number) => T): (size: number, index?: number) => T {
+export function memoizeBySize<T>(make: (size: number, index: number) => T): (size: number, index?: number) => T {
   const known = new Map<string, T>()
   return (size, index = 0) => {
-    const key = `${size}/${index % TIMES}`
+    const key = `${size}/${index % SCALE_FACTOR}`
     if (!known.has(key)) known.set(key, make(size, index))
     return known.get(key) as T
   }

@@ -12,7 +12,7 @@ import { statusOf } from '../../src/http/views/status.ts'
 import { openStore } from '../../src/store/open.ts'
 import { calibrated } from '../calibration.ts'
 import type { BenchModule, BenchRow } from '../row.ts'
-import { grown, once, type Sized } from './grown.ts'
+import { measureGrowth, memoizeBySize, type ScalingBenchmark } from './grown.ts'
 import { configurationOf, LargeSite, LargeSiteDaemon, textOf } from './site.ts'
 
 const HOSTS = { of: 'hosts', usual: 500 }
@@ -20,28 +20,28 @@ const HOSTS = { of: 'hosts', usual: 500 }
 const FAILED_ROUNDS = 5
 const CANVAS = { paint: painter(false), columns: 100 }
 
-const textFor = once(textOf)
-const configurationFor = once((size, index) => configurationOf(textFor(size, index)))
-const aliveAt = once(async (size, index) => {
+const textFor = memoizeBySize(textOf)
+const configurationFor = memoizeBySize((size, index) => configurationOf(textFor(size, index)))
+const aliveAt = memoizeBySize(async (size, index) => {
   const site = LargeSite.of(configurationFor(size, index))
   site.start()
   site.lookAtDevices()
   for (let round = 0; round < 5; round += 1) await site.round('life')
   return site
 })
-const deadAt = once(async (size, index) => {
+const deadAt = memoizeBySize(async (size, index) => {
   const site = (await aliveAt(size, index)).copy()
   for (let round = 0; round < FAILED_ROUNDS; round += 1) await site.round('silence')
   return site
 })
 
 /** The benchmarks whose cost grows with the number of hosts. */
-const PARTS: readonly (Omit<Sized, 'of' | 'usual'> & { readonly limitMs?: number })[] = [
+const PARTS: readonly (Omit<ScalingBenchmark, 'of' | 'usual'> & { readonly limitMs?: number })[] = [
   { name: 'reading the configuration', prepare: (size) => ({ run: () => configurationOf(textFor(size)) }) },
   {
     name: 'start',
     prepare: (size, index) =>
-      stored(() => {
+      withStore(() => {
         const site = LargeSite.of(configurationFor(size, index))
         return [site, () => site.start()]
       }),
@@ -49,7 +49,7 @@ const PARTS: readonly (Omit<Sized, 'of' | 'usual'> & { readonly limitMs?: number
   {
     name: 'a check of each power device',
     prepare: (size, index) =>
-      stored(() => {
+      withStore(() => {
         const site = LargeSite.of(configurationFor(size, index))
         site.start()
         return [site, () => site.lookAtDevices()]
@@ -59,7 +59,7 @@ const PARTS: readonly (Omit<Sized, 'of' | 'usual'> & { readonly limitMs?: number
     name: 'a round, all alive',
     limitMs: 100,
     prepare: (size, index) =>
-      stored(async () => {
+      withStore(async () => {
         const site = (await aliveAt(size, index)).copy()
         return [site, () => site.round('life')]
       }),
@@ -67,7 +67,7 @@ const PARTS: readonly (Omit<Sized, 'of' | 'usual'> & { readonly limitMs?: number
   {
     name: `${FAILED_ROUNDS} rounds in which all die`,
     prepare: (size, index) =>
-      stored(async () => {
+      withStore(async () => {
         const site = (await aliveAt(size, index)).copy()
         return [
           site,
@@ -81,7 +81,7 @@ const PARTS: readonly (Omit<Sized, 'of' | 'usual'> & { readonly limitMs?: number
     name: 'a round, all dead',
     limitMs: 500,
     prepare: (size, index) =>
-      stored(async () => {
+      withStore(async () => {
         const site = (await deadAt(size, index)).copy()
         return [site, () => site.round('silence')]
       }),
@@ -119,7 +119,7 @@ function planned(text: string): string {
 type Prepared = [site: LargeSite, run: () => unknown]
 
 /** Attaches an on-disk store to the site, because the daemon writes each decision to disk. */
-async function stored(make: () => Prepared | Promise<Prepared>) {
+async function withStore(make: () => Prepared | Promise<Prepared>) {
   const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))
   const [site, run] = await make()
   const opening = openStore({ directory, now: () => site.now() })
@@ -137,7 +137,7 @@ async function stored(make: () => Prepared | Promise<Prepared>) {
 export const growingHosts: BenchModule = async () => {
   const rows: BenchRow[] = []
   for (const { limitMs, ...part } of PARTS) {
-    const row = await grown({ ...HOSTS, ...part })
+    const row = await measureGrowth({ ...HOSTS, ...part })
     rows.push(row)
     if (limitMs !== undefined) rows.push(calibrated(`${part.name}, 5,000 hosts`, row.ours, limitMs, row.unit))
   }

@@ -3,14 +3,14 @@ import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import type { Configuration } from '../../src/config/configuration.ts'
 import { toPolicy } from '../../src/config/policy.ts'
 import { decide } from '../../src/core/decide.ts'
-import { REFERENCE } from '../../src/core/evidence/observe.ts'
+import { REFERENCE_PREFIX } from '../../src/core/evidence/observe.ts'
 import { explainHost } from '../../src/core/recovery/explain.ts'
 import type { Evidence } from '../../src/core/state/features/evidence.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import type { Policy } from '../../src/core/state/policy.ts'
-import type { DeviceLook, Input, State } from '../../src/core/state/types.ts'
+import type { DevicePoll, Input, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
-import { Memory } from '../../src/engine/memory.ts'
+import { StateKeeper } from '../../src/engine/memory.ts'
 import { ProbeRounds } from '../../src/engine/probe-rounds.ts'
 import type { Journal } from '../../src/ports/journal.ts'
 import type { Probe } from '../../src/ports/probe.ts'
@@ -92,7 +92,7 @@ class InstantProbing {
       kind,
       round: async (targets) =>
         targets.map(({ id }) => {
-          const says = id.startsWith(REFERENCE) ? 'life' : this.#says
+          const says = id.startsWith(REFERENCE_PREFIX) ? 'life' : this.#says
           return { id, says, proves: says === 'life' ? proves : 'none', durationMs: 1, detail: says }
         }),
       close: async () => {},
@@ -103,13 +103,13 @@ class InstantProbing {
 /** Feeds rounds and device checks of a large site to the core, and keeps the resulting state. */
 export class LargeSite {
   readonly #probing: InstantProbing
-  #memory: Memory
+  #memory: StateKeeper
   #nowMs: number
   #round: number
 
   private constructor(probing: InstantProbing, state: State, nowMs: number, round: number) {
     this.#probing = probing
-    this.#memory = new Memory(NO_DISK, state)
+    this.#memory = new StateKeeper(NO_DISK, state)
     this.#nowMs = nowMs
     this.#round = round
   }
@@ -142,7 +142,7 @@ export class LargeSite {
 
   /** Writes all further decisions to `journal`. */
   writeTo(journal: Journal): void {
-    this.#memory = new Memory(journal, this.state)
+    this.#memory = new StateKeeper(journal, this.state)
   }
 
   take(input: Input): void {
@@ -155,7 +155,7 @@ export class LargeSite {
 
   /** Reports all devices in one input, as the daemon does in its first minute when decisions are slow. */
   lookAtDevices(): void {
-    const looks = this.policy.devices.map(({ name: device, outlets }): DeviceLook => {
+    const looks = this.policy.devices.map(({ name: device, outlets }): DevicePoll => {
       const readings = Object.fromEntries(
         outlets.map(({ outlet }) => [outlet, { state: 'on' as const, watts: WATTS, at: this.now() }]),
       )

@@ -1,13 +1,13 @@
-import { forecastUpdate, type Question } from '../../src/core/updates/forecast/forecast.ts'
+import { forecastUpdate, type UpdateForecastInput } from '../../src/core/updates/forecast/forecast.ts'
 import { newRun } from '../../src/core/updates/orders.ts'
 import { realCore } from '../../test/sim/core.ts'
 import { UpdateNight } from '../../test/sim/updates/update-night.ts'
-import { once, type Sized } from './grown.ts'
+import { memoizeBySize, type ScalingBenchmark } from './grown.ts'
 
 /**
  * Returns the data that `updates plan` reads from three nodes with `count` guests, a fifth of which are managed by HA.
  */
-const questionAt = once((count): Question => {
+const questionAt = memoizeBySize((count): UpdateForecastInput => {
   const guests = Array.from({ length: count }, (_, index) => ({
     vmid: 100 + index,
     name: `vm${index}`,
@@ -21,11 +21,13 @@ const questionAt = once((count): Question => {
   const made = newRun(state, {}, 'plan', now)
   if (!made.ok) throw new Error(made.sentence)
   const packages = { securityOnly: false }
-  const sight = night.look(made.run.hosts.map(({ host, cluster }) => ({ host, cluster, packages, mobility: true })))
-  return { ...made, state, sight, now }
+  const observation = night.look(
+    made.run.hosts.map(({ host, cluster }) => ({ host, cluster, packages, mobility: true })),
+  )
+  return { ...made, state, observation, now }
 })
 
-export const UPDATE_PLAN: Sized = {
+export const UPDATE_PLAN: ScalingBenchmark = {
   name: 'the plan of a rolling update',
   of: 'guests',
   usual: 200,

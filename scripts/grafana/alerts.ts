@@ -10,7 +10,7 @@ const RULES = ['rules.yml', 'rules-power.yml', 'rules-proxmox.yml'].flatMap((fil
   return [...text.matchAll(/^\s*- alert: (\w+)$/gm)].map(([, name = '']) => name)
 })
 
-const NUMBER: Size = { width: 6, height: 4 }
+const STAT_SIZE: Size = { width: 6, height: 4 }
 const HALF: Size = { width: 12, height: 8 }
 const THIRD: Size = { width: 8, height: 7 }
 
@@ -35,7 +35,18 @@ const heartbeat = stateOf<HeartbeatInStatus['state']>(
 )
 
 /** The labels that identify the subject of an alert. */
-const ABOUT = ['host', 'node', 'guest', 'service', 'storage', 'ups', 'device', 'outlet', 'channel', 'heartbeat']
+const SUBJECT_LABELS = [
+  'host',
+  'node',
+  'guest',
+  'service',
+  'storage',
+  'ups',
+  'device',
+  'outlet',
+  'channel',
+  'heartbeat',
+]
 
 export const alertsDashboard = dashboard({
   uid: 'proxmox-watchdog-alerts',
@@ -45,24 +56,24 @@ export const alertsDashboard = dashboard({
   sections: [
     {
       panels: [
-        stat('Critical', NUMBER, {
+        stat('Critical', STAT_SIZE, {
           about: 'The number of watchdog alerts of this severity that are firing.',
           queries: [{ expr: firing('critical|emergency') }],
           steps: ['green', [1, 'red']],
         }),
-        stat('Warnings', NUMBER, {
+        stat('Warnings', STAT_SIZE, {
           about: 'The number of watchdog alerts of this severity that are firing.',
           queries: [{ expr: firing('warning') }],
           steps: ['green', [1, 'orange']],
         }),
-        stat('Watchdog', NUMBER, {
+        stat('Watchdog', STAT_SIZE, {
           about: 'Whether Prometheus can scrape every configured watchdog.',
           queries: [{ expr: `min(up${OWN_JOB})` }],
           states: { 1: ['up', 'green'], 0: ['not responding', 'red'] },
           nothing: 'not scraped',
           runbook: ['ProxmoxWatchdogDown'],
         }),
-        stat('Last successful drill', NUMBER, {
+        stat('Last successful drill', STAT_SIZE, {
           about: 'The time since a test alert was last delivered through every channel.',
           queries: [{ expr: 'max(proxmox_watchdog_drill_last_success_age_seconds) or vector(-1)' }],
           unit: 's',
@@ -71,25 +82,25 @@ export const alertsDashboard = dashboard({
           steps: ['green', [8 * 86_400, 'orange'], [32 * 86_400, 'red']],
           runbook: ['WatchdogDrillStale', 'WatchdogDrillFailed'],
         }),
-        stat('Queued messages', NUMBER, {
+        stat('Queued messages', STAT_SIZE, {
           about: 'Messages that are waiting for a channel to accept them.',
           queries: [{ expr: 'sum(proxmox_watchdog_channel_queue_length) or vector(0)' }],
           steps: ['green', [1, 'orange']],
           runbook: ['WatchdogChannelFailing'],
         }),
-        stat('Messages never delivered', NUMBER, {
+        stat('Messages never delivered', STAT_SIZE, {
           about: 'Messages that expired or were rejected permanently. `proxmox-watchdog alerts dead` shows them.',
           queries: [{ expr: 'sum(proxmox_watchdog_channel_dead_letters) or vector(0)' }],
           steps: ['green', [1, 'red']],
           runbook: ['WatchdogDeadLetters'],
         }),
-        stat('Missing heartbeats', NUMBER, {
+        stat('Missing heartbeats', STAT_SIZE, {
           about: 'Expected heartbeats that are missing or report a problem.',
           queries: [{ expr: count('proxmox_watchdog_heartbeat_in_state{state=~"missing|ill"} == 1') }],
           steps: ['green', [1, 'red']],
           runbook: ['WatchdogHeartbeatMissing'],
         }),
-        stat('State store', NUMBER, {
+        stat('State store', STAT_SIZE, {
           about: 'Whether the watchdog can save its state, which it must do before it switches power.',
           queries: [{ expr: 'min(proxmox_watchdog_store_writable)' }],
           states: { 1: ['writable', 'green'], 0: ['not writable', 'red'] },
@@ -184,7 +195,7 @@ function firingRules(size: Size) {
   const families = [...new Set(RULES.map((name) => /^[A-Z][a-z]+/.exec(name)?.[0]))].join('|')
   // This excludes the common alert named just `Watchdog`, which always fires.
   const alerts = `ALERTS{alertstate="firing",alertname=~"(${families})[A-Z].*"}`
-  const about = `label_join(${alerts}, "about", " ", ${ABOUT.map((label) => `"${label}"`).join(', ')})`
+  const about = `label_join(${alerts}, "about", " ", ${SUBJECT_LABELS.map((label) => `"${label}"`).join(', ')})`
   // Runbook anchors are lower-case alert names. PromQL cannot change case, so a value mapping does it.
   const sections: States = Object.fromEntries(RULES.map((name) => [name, [name.toLowerCase(), 'blue']]))
   return table('Prometheus alerts', size, {

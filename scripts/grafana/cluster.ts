@@ -1,8 +1,8 @@
-import { choice, dashboard } from './dashboard.ts'
+import { dashboard, labelVariable } from './dashboard.ts'
 import { bars, lines, type Size, stat, table, timeline } from './panels.ts'
 
-const OF_CLUSTER = '{cluster="$cluster"}'
-const OF_NODES = '{cluster="$cluster",node=~"$node"}'
+const CLUSTER_SELECTOR = '{cluster="$cluster"}'
+const NODE_SELECTOR = '{cluster="$cluster",node=~"$node"}'
 
 /**
  * Selects a `/pve` metric for the chosen nodes or their guests. It prefers the target named after the cluster, because
@@ -11,21 +11,21 @@ const OF_NODES = '{cluster="$cluster",node=~"$node"}'
 const pve = (metric: string, which: string) =>
   `(pve_${metric}{instance="$cluster",${which}} or on (id) pve_${metric}{${which}})`
 
-const ofNode = (metric: string) =>
+const nodeMetric = (metric: string) =>
   `max by (node) (label_replace(${pve(metric, 'id=~"node/($node)"')}, "node", "$1", "id", "node/(.+)"))`
 
-const CORES = ofNode('cpu_usage_limit')
-const CPU = ofNode('cpu_usage_ratio')
-const MEMORY_USED = ofNode('memory_usage_bytes')
-const MEMORY = ofNode('memory_size_bytes')
+const CORES = nodeMetric('cpu_usage_limit')
+const CPU = nodeMetric('cpu_usage_ratio')
+const MEMORY_USED = nodeMetric('memory_usage_bytes')
+const MEMORY = nodeMetric('memory_size_bytes')
 
 /** Adds the guest's name to each series, and keeps only the guests on the chosen nodes. */
-const ofGuest = (value: string) =>
+const guestMetric = (value: string) =>
   `max by (id, name) (${value} * on (instance, id) group_left (name) ${pve('guest_info', 'node=~"$node"')})`
 
-const flow = (metric: string) => `sum(${ofGuest(`rate(pve_${metric}_total[$__rate_interval])`)})`
+const guestThroughput = (metric: string) => `sum(${guestMetric(`rate(pve_${metric}_total[$__rate_interval])`)})`
 
-const NUMBER: Size = { width: 6, height: 4 }
+const STAT_SIZE: Size = { width: 6, height: 4 }
 const HALF: Size = { width: 12, height: 8 }
 const LOAD = ['green', [0.8, 'orange'], [0.95, 'red']] as const
 
@@ -34,8 +34,8 @@ export const clusterDashboard = dashboard({
   title: 'Proxmox cluster',
   about: 'The quorum margin of the cluster, and the state and load of its nodes, guests and storage.',
   variables: [
-    choice({ name: 'cluster', label: 'Cluster', values: 'proxmox_watchdog_cluster_quorum_margin, cluster' }),
-    choice({
+    labelVariable({ name: 'cluster', label: 'Cluster', values: 'proxmox_watchdog_cluster_quorum_margin, cluster' }),
+    labelVariable({
       name: 'node',
       label: 'Node',
       values: 'proxmox_watchdog_cluster_node_online{cluster="$cluster"}, node',
@@ -45,57 +45,59 @@ export const clusterDashboard = dashboard({
   sections: [
     {
       panels: [
-        stat('Tolerated node failures', NUMBER, {
+        stat('Tolerated node failures', STAT_SIZE, {
           about: 'How many more nodes can fail in the worst case without the cluster losing quorum.',
-          queries: [{ expr: `min(proxmox_watchdog_cluster_quorum_margin${OF_CLUSTER})` }],
+          queries: [{ expr: `min(proxmox_watchdog_cluster_quorum_margin${CLUSTER_SELECTOR})` }],
           steps: ['red', [1, 'green']],
           runbook: ['PveMarginZero'],
         }),
-        stat('Quorum', NUMBER, {
+        stat('Quorum', STAT_SIZE, {
           about: 'Without quorum nothing can be started or changed, and HA resets the nodes.',
-          queries: [{ expr: `max(proxmox_watchdog_cluster_quorate${OF_CLUSTER})` }],
+          queries: [{ expr: `max(proxmox_watchdog_cluster_quorate${CLUSTER_SELECTOR})` }],
           states: { 1: ['Yes', 'green'], 0: ['Lost', 'red'] },
           runbook: ['PveQuorumLost'],
         }),
-        stat('Nodes offline', NUMBER, {
+        stat('Nodes offline', STAT_SIZE, {
           about: 'Nodes that are offline in their cluster now.',
           queries: [
-            { expr: `count(max by (node) (proxmox_watchdog_cluster_node_online${OF_NODES}) == 0) or vector(0)` },
+            { expr: `count(max by (node) (proxmox_watchdog_cluster_node_online${NODE_SELECTOR}) == 0) or vector(0)` },
           ],
           steps: ['green', [1, 'red']],
           runbook: ['PveNodeOffline'],
         }),
-        stat('Running guests', NUMBER, {
+        stat('Running guests', STAT_SIZE, {
           about: 'Virtual machines and containers.',
-          queries: [{ expr: `sum(max by (guest) (proxmox_watchdog_cluster_guest_running${OF_NODES}))` }],
+          queries: [{ expr: `sum(max by (guest) (proxmox_watchdog_cluster_guest_running${NODE_SELECTOR}))` }],
           runbook: ['PveGuestDown'],
         }),
-        stat('CPU', NUMBER, {
+        stat('CPU', STAT_SIZE, {
           about: 'CPU usage across all cores of the selected nodes.',
           queries: [{ expr: `sum(${CPU} * ${CORES}) / sum(${CORES})` }],
           unit: 'percentunit',
           decimals: 0,
           steps: LOAD,
         }),
-        stat('Memory', NUMBER, {
+        stat('Memory', STAT_SIZE, {
           about: 'Memory usage across the selected nodes.',
           queries: [{ expr: `sum(${MEMORY_USED}) / sum(${MEMORY})` }],
           unit: 'percentunit',
           decimals: 0,
           steps: LOAD,
         }),
-        stat('Fullest storage', NUMBER, {
+        stat('Fullest storage', STAT_SIZE, {
           about: 'The usage of the fullest storage.',
-          queries: [{ expr: `max(proxmox_watchdog_cluster_storage_used_ratio${OF_NODES})` }],
+          queries: [{ expr: `max(proxmox_watchdog_cluster_storage_used_ratio${NODE_SELECTOR})` }],
           unit: 'percentunit',
           decimals: 0,
           steps: ['green', [0.8, 'orange'], [0.9, 'red']],
           runbook: ['PveStorageFull'],
         }),
-        stat('Guests without backup', NUMBER, {
+        stat('Guests without backup', STAT_SIZE, {
           about: 'Guests that no enabled backup job covers.',
           queries: [
-            { expr: `count(max by (guest) (proxmox_watchdog_cluster_guest_backed_up${OF_CLUSTER}) == 0) or vector(0)` },
+            {
+              expr: `count(max by (guest) (proxmox_watchdog_cluster_guest_backed_up${CLUSTER_SELECTOR}) == 0) or vector(0)`,
+            },
           ],
           steps: ['green', [1, 'orange']],
           runbook: ['PveGuestNotBackedUp', 'PveBackupFailed'],
@@ -128,7 +130,7 @@ export const clusterDashboard = dashboard({
         }),
         bars('Busiest guests', HALF, {
           about: 'The ten guests with the highest CPU usage at the end of the time range, relative to their cores.',
-          queries: [{ expr: `topk(10, ${ofGuest('pve_cpu_usage_ratio')})`, legend: '{{name}}' }],
+          queries: [{ expr: `topk(10, ${guestMetric('pve_cpu_usage_ratio')})`, legend: '{{name}}' }],
           unit: 'percentunit',
           decimals: 0,
           min: 0,
@@ -138,8 +140,8 @@ export const clusterDashboard = dashboard({
         lines('Guest network traffic', HALF, {
           about: 'The total network traffic of all guests.',
           queries: [
-            { expr: flow('network_receive_bytes'), legend: 'received' },
-            { expr: flow('network_transmit_bytes'), legend: 'sent' },
+            { expr: guestThroughput('network_receive_bytes'), legend: 'received' },
+            { expr: guestThroughput('network_transmit_bytes'), legend: 'sent' },
           ],
           unit: 'Bps',
           min: 0,
@@ -147,8 +149,8 @@ export const clusterDashboard = dashboard({
         lines('Guest disk I/O', HALF, {
           about: 'The total disk throughput of all guests.',
           queries: [
-            { expr: flow('disk_read_bytes'), legend: 'read' },
-            { expr: flow('disk_written_bytes'), legend: 'written' },
+            { expr: guestThroughput('disk_read_bytes'), legend: 'read' },
+            { expr: guestThroughput('disk_written_bytes'), legend: 'written' },
           ],
           unit: 'Bps',
           min: 0,
@@ -164,8 +166,8 @@ export const clusterDashboard = dashboard({
           {
             about: 'Quorum is lost when fewer votes are present than needed.',
             queries: [
-              { expr: `max(proxmox_watchdog_cluster_votes_present${OF_CLUSTER})`, legend: 'present' },
-              { expr: `max(proxmox_watchdog_cluster_votes_needed${OF_CLUSTER})`, legend: 'needed' },
+              { expr: `max(proxmox_watchdog_cluster_votes_present${CLUSTER_SELECTOR})`, legend: 'present' },
+              { expr: `max(proxmox_watchdog_cluster_votes_needed${CLUSTER_SELECTOR})`, legend: 'needed' },
             ],
             decimals: 0,
             min: 0,
@@ -176,7 +178,9 @@ export const clusterDashboard = dashboard({
         ),
         timeline('Members', HALF, {
           about: 'Which nodes were members of the cluster.',
-          queries: [{ expr: `max by (node) (proxmox_watchdog_cluster_node_online${OF_NODES})`, legend: '{{node}}' }],
+          queries: [
+            { expr: `max by (node) (proxmox_watchdog_cluster_node_online${NODE_SELECTOR})`, legend: '{{node}}' },
+          ],
           states: { 1: ['online', 'green'], 0: ['offline', 'red'] },
           runbook: ['PveNodeOffline'],
         }),
@@ -184,7 +188,7 @@ export const clusterDashboard = dashboard({
           about: 'Usage of each storage. For local storage, the fullest node is shown.',
           queries: [
             {
-              expr: `max by (storage) (proxmox_watchdog_cluster_storage_used_ratio${OF_NODES})`,
+              expr: `max by (storage) (proxmox_watchdog_cluster_storage_used_ratio${NODE_SELECTOR})`,
               legend: '{{storage}}',
             },
           ],
@@ -202,13 +206,13 @@ export const clusterDashboard = dashboard({
 
 function nodes(size: Size) {
   const yes = { 1: ['yes', 'orange'], 0: ['no', 'text'] } as const
-  const own = (metric: string) => ({ expr: `max by (node) (${metric}${OF_NODES})` })
+  const own = (metric: string) => ({ expr: `max by (node) (${metric}${NODE_SELECTOR})` })
   return table('Nodes', size, {
     about: 'The state of each node at the end of the time range.',
     queries: [
       own('proxmox_watchdog_cluster_node_online'),
       own('proxmox_watchdog_cluster_losing_costs_quorum'),
-      { expr: ofNode('uptime_seconds') },
+      { expr: nodeMetric('uptime_seconds') },
       own('proxmox_watchdog_cluster_updates_pending'),
       own('node_reboot_required'),
     ],

@@ -1,4 +1,4 @@
-import { DATA_SOURCE, link, type Unplaced } from './panels.ts'
+import { DATA_SOURCE, link, type SizedPanel } from './panels.ts'
 import type { Dashboard, Panel, Variable } from './schema.ts'
 
 /** This is the schema of Grafana 10.3. Later versions migrate it on load, whereas 10.3 cannot load a newer schema. */
@@ -6,9 +6,9 @@ const SCHEMA_VERSION = 39
 const COLUMNS = 24
 const TAG = 'proxmox-watchdog'
 
-export type Section = { readonly title?: string; readonly panels: readonly Unplaced[] }
+export type Section = { readonly title?: string; readonly panels: readonly SizedPanel[] }
 
-export type Declaration = {
+export type DashboardSpec = {
   readonly uid: string
   readonly title: string
   readonly about: string
@@ -20,7 +20,7 @@ export type Declaration = {
  * Builds an importable dashboard. It lays out the panels and adds the links, annotations and variables that all
  * dashboards share.
  */
-export function dashboard({ uid, title, about, variables, sections }: Declaration): Dashboard {
+export function dashboard({ uid, title, about, variables, sections }: DashboardSpec): Dashboard {
   return {
     uid,
     title,
@@ -34,12 +34,12 @@ export function dashboard({ uid, title, about, variables, sections }: Declaratio
     links: [link({ title: 'Proxmox watchdog', type: 'dashboards', tags: [TAG], includeVars: true, keepTime: true })],
     annotations: { list: ANNOTATIONS },
     templating: { list: [DATA_SOURCE_VARIABLE, ...variables, RUNBOOK] },
-    panels: place(sections),
+    panels: layOutPanels(sections),
   }
 }
 
 /** Lays out panels from left to right, and starts a new row when a panel does not fit. */
-function place(sections: readonly Section[]): Panel[] {
+function layOutPanels(sections: readonly Section[]): Panel[] {
   const placed: Panel[] = []
   let top = 0
   for (const { title, panels } of sections) {
@@ -84,7 +84,7 @@ const RUNBOOK: Variable = {
   skipUrlSync: true,
 }
 
-type Choice = {
+type LabelVariableSpec = {
   readonly name: string
   readonly label: string
   /** The argument of `label_values`, in the form `metric{...}, label`. */
@@ -97,7 +97,7 @@ type Choice = {
 }
 
 /** Builds a dashboard variable that filters the panels. */
-export function choice({ name, label, values, many }: Choice): Variable {
+export function labelVariable({ name, label, values, many }: LabelVariableSpec): Variable {
   const query = `label_values(${values})`
   return {
     name,

@@ -4,27 +4,27 @@ import type { FieldConfig, Kinds, Link, Panel, Transformation } from './schema.t
 export type Query = { readonly expr: string; readonly legend?: string }
 
 /** Colour thresholds: the base colour, followed by pairs of a lower bound and a colour. */
-export type Steps = readonly [string, ...(readonly [number, string])[]]
+export type Thresholds = readonly [string, ...(readonly [number, string])[]]
 /** Maps numeric state values to their text and colour. */
 export type States = Readonly<Record<string, readonly [text: string, colour: string]>>
 
 /** The width is in columns of the 24-column grid, and the height in rows of 38 pixels. */
 export type Size = { readonly width: number; readonly height: number }
 
-export type Look = {
+export type FieldOptions = {
   readonly unit?: string
   readonly decimals?: number
   readonly min?: number
   readonly max?: number
   /** The text to show instead of "No data". */
   readonly nothing?: string
-  readonly steps?: Steps
+  readonly steps?: Thresholds
   readonly states?: States
   /** Fixed colours for individual series, keyed by legend. */
   readonly colours?: Readonly<Record<string, string>>
 }
 
-export type Spec = Look & {
+export type PanelSpec = FieldOptions & {
   /** The description that the panel's ⓘ icon shows. */
   readonly about: string
   readonly queries: readonly Query[]
@@ -33,13 +33,13 @@ export type Spec = Look & {
 }
 
 /** A panel that has not been positioned on the grid yet. */
-export type Unplaced = Size & { readonly panel: Panel }
+export type SizedPanel = Size & { readonly panel: Panel }
 
 export const DATA_SOURCE = { type: 'prometheus', uid: `\${datasource}` } as const
-const CALM = 'text'
+const NEUTRAL_COLOUR = 'text'
 
 /** Builds a stat panel, which shows the value of each series at the end of the time range. */
-export function stat(title: string, size: Size, spec: Spec): Unplaced {
+export function stat(title: string, size: Size, spec: PanelSpec): SizedPanel {
   const options: Kinds['stat']['options'] = {
     reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
     orientation: 'auto',
@@ -57,7 +57,7 @@ export function stat(title: string, size: Size, spec: Spec): Unplaced {
 type Lines = { readonly stacked?: boolean; readonly bars?: boolean; readonly steps?: boolean }
 
 /** Builds a time series panel whose legend shows the mean, maximum and last value. */
-export function lines(title: string, size: Size, spec: Spec, { stacked, bars, steps }: Lines = {}): Unplaced {
+export function lines(title: string, size: Size, spec: PanelSpec, { stacked, bars, steps }: Lines = {}): SizedPanel {
   const options: Kinds['timeseries']['options'] = {
     legend: { calcs: ['mean', 'max', 'lastNotNull'], displayMode: 'table', placement: 'bottom', showLegend: true },
     tooltip: { mode: 'multi', sort: 'desc' },
@@ -76,7 +76,7 @@ export function lines(title: string, size: Size, spec: Spec, { stacked, bars, st
 }
 
 /** Builds a state timeline, which shows each series as a band coloured by its state. */
-export function timeline(title: string, size: Size, spec: Spec & { readonly states: States }): Unplaced {
+export function timeline(title: string, size: Size, spec: PanelSpec & { readonly states: States }): SizedPanel {
   const options: Kinds['state-timeline']['options'] = {
     mergeValues: true,
     rowHeight: 0.85,
@@ -89,7 +89,7 @@ export function timeline(title: string, size: Size, spec: Spec & { readonly stat
 }
 
 /** Builds a bar gauge, which shows the value of each series at the end of the time range. */
-export function bars(title: string, size: Size, spec: Spec): Unplaced {
+export function bars(title: string, size: Size, spec: PanelSpec): SizedPanel {
   const options: Kinds['bargauge']['options'] = {
     reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
     orientation: 'horizontal',
@@ -106,7 +106,10 @@ export function bars(title: string, size: Size, spec: Spec): Unplaced {
   return build('bargauge', title, size, spec, options, {}, 'instant')
 }
 
-export type Column = Look & { readonly name: string; readonly link?: { readonly title: string; readonly url: string } }
+export type Column = FieldOptions & {
+  readonly name: string
+  readonly link?: { readonly title: string; readonly url: string }
+}
 
 /**
  * Builds a table. `columns` is keyed by field name, which is a label or `Value #A` for the first query and so on.
@@ -115,8 +118,8 @@ export type Column = Look & { readonly name: string; readonly link?: { readonly 
 export function table(
   title: string,
   size: Size,
-  spec: Spec & { readonly columns: Readonly<Record<string, Column>> },
-): Unplaced {
+  spec: PanelSpec & { readonly columns: Readonly<Record<string, Column>> },
+): SizedPanel {
   const options: Kinds['table']['options'] = { cellHeight: 'sm', frameIndex: 0, showHeader: true }
   const style: Kinds['table']['style'] = { align: 'auto', cellOptions: { type: 'auto' }, inspect: false }
   const fields = Object.keys(spec.columns)
@@ -146,7 +149,7 @@ export function table(
   return { ...size, panel: { ...panel, transformations, fieldConfig: { defaults, overrides } } }
 }
 
-type Form = 'instant' | 'range' | 'table'
+type QueryMode = 'instant' | 'range' | 'table'
 
 /** Time series get one colour per series. All other panels are coloured by their thresholds. */
 const COLOURED_BY = {
@@ -161,11 +164,11 @@ function build<Name extends keyof Kinds>(
   type: Name,
   title: string,
   size: Size,
-  spec: Spec,
+  spec: PanelSpec,
   options: Kinds[Name]['options'],
   style: Kinds[Name]['style'],
-  form: Form,
-): Unplaced {
+  form: QueryMode,
+): SizedPanel {
   const panel: Panel = {
     type,
     title,
@@ -185,7 +188,7 @@ function build<Name extends keyof Kinds>(
   return { ...size, panel }
 }
 
-function target({ expr, legend }: Query, index: number, form: Form) {
+function target({ expr, legend }: Query, index: number, form: QueryMode) {
   return {
     refId: String.fromCharCode('A'.charCodeAt(0) + index),
     datasource: DATA_SOURCE,
@@ -198,8 +201,8 @@ function target({ expr, legend }: Query, index: number, form: Form) {
   }
 }
 
-function fieldConfig({ unit, decimals, min, max, nothing, steps, states }: Look): Omit<FieldConfig, 'custom'> {
-  const [base, ...further] = steps ?? [CALM]
+function fieldConfig({ unit, decimals, min, max, nothing, steps, states }: FieldOptions): Omit<FieldConfig, 'custom'> {
+  const [base, ...further] = steps ?? [NEUTRAL_COLOUR]
   return {
     ...(unit === undefined ? {} : { unit }),
     ...(decimals === undefined ? {} : { decimals }),

@@ -21,7 +21,7 @@ export function stateOf<Name extends string>(
  * Returns an expression for a counter's increase in the time range. `increase` misses the first increment of a series
  * that is created by it, such as one with an error label, so a new series counts with its full value.
  */
-export const timesInRange = (counter: string) =>
+export const increaseInRange = (counter: string) =>
   `((${counter} unless ${counter} offset $__range) or round(increase(${counter}[$__range])))`
 
 /** Returns an expression that counts the series that match a condition, or is 0 if none does. */

@@ -1,16 +1,16 @@
-import type { HostStep } from '../../src/core/state/features/ups.ts'
-import { choice, dashboard } from './dashboard.ts'
+import type { OutageHostStep } from '../../src/core/state/features/ups.ts'
+import { dashboard, labelVariable } from './dashboard.ts'
 import { lines, type Size, stat, timeline } from './panels.ts'
 import { stateOf } from './promql.ts'
 
-const CHOSEN = '{ups=~"$ups"}'
-const byUps = (metric: string) => ({ expr: `max by (ups) (${metric}${CHOSEN})`, legend: '{{ups}}' })
+const UPS_SELECTOR = '{ups=~"$ups"}'
+const byUps = (metric: string) => ({ expr: `max by (ups) (${metric}${UPS_SELECTOR})`, legend: '{{ups}}' })
 const named = (metric: string, what: string) => ({ ...byUps(metric), legend: `{{ups}} ${what}` })
 
-const NUMBER: Size = { width: 6, height: 4 }
+const STAT_SIZE: Size = { width: 6, height: 4 }
 const HALF: Size = { width: 12, height: 8 }
 
-const step = stateOf<HostStep>(
+const step = stateOf<OutageHostStep>(
   { name: 'proxmox_watchdog_power_failure_host_step', label: 'step', by: 'host' },
   {
     running: ['running', 'green'],
@@ -28,18 +28,18 @@ export const upsDashboard = dashboard({
   uid: 'proxmox-watchdog-ups',
   title: 'Proxmox UPS',
   about: 'How long the battery lasts, whether that is enough to shut everything down, and how a power failure went.',
-  variables: [choice({ name: 'ups', label: 'UPS', values: 'proxmox_watchdog_ups_heard, ups', many: 'each' })],
+  variables: [labelVariable({ name: 'ups', label: 'UPS', values: 'proxmox_watchdog_ups_heard, ups', many: 'each' })],
   sections: [
     {
       panels: [
-        stat('Power source', NUMBER, {
+        stat('Power source', STAT_SIZE, {
           about: 'A UPS that stops responding on battery still counts as on battery.',
           queries: [byUps('proxmox_watchdog_ups_on_battery')],
           states: { 0: ['mains', 'green'], 1: ['battery', 'red'] },
           nothing: 'unknown',
           runbook: ['UpsOnBattery', 'UpsNotHeard'],
         }),
-        stat('Charge', NUMBER, {
+        stat('Charge', STAT_SIZE, {
           about: 'The charge level of the battery.',
           queries: [byUps('network_ups_tools_battery_charge')],
           unit: 'percent',
@@ -47,14 +47,14 @@ export const upsDashboard = dashboard({
           steps: ['red', [30, 'orange'], [70, 'green']],
           runbook: ['UpsLowBattery'],
         }),
-        stat('Battery runtime', NUMBER, {
+        stat('Battery runtime', STAT_SIZE, {
           about: 'The remaining runtime that the UPS estimates at its current load.',
           queries: [byUps('network_ups_tools_battery_runtime')],
           unit: 's',
           decimals: 0,
           steps: ['red', [300, 'orange'], [600, 'green']],
         }),
-        stat('Runtime margin', NUMBER, {
+        stat('Runtime margin', STAT_SIZE, {
           about: 'The runtime left after a full shutdown. A negative value means that the battery is too small.',
           queries: [byUps('proxmox_watchdog_ups_budget_margin_seconds')],
           unit: 's',

@@ -7,7 +7,7 @@ import { join } from 'node:path'
  * Returns the directory of the npm package that contains the locked Node version for a CPU (`x64` or `arm64`). If it is
  * not installed, it is downloaded into `.cache/` and verified against the lock file.
  */
-export function bringNode(root: string, cpu: 'x64' | 'arm64'): string {
+export function ensureNode(root: string, cpu: 'x64' | 'arm64'): string {
   const name = `node-linux-${cpu}`
   const installed = join(root, 'node_modules', name)
   if (existsSync(join(installed, 'bin/node'))) return installed

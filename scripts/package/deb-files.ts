@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { buildProgram } from '../../src/cli/program.ts'
-import { NOWHERE } from '../../src/cli/reference.ts'
-import { bringNode } from './bring-node.ts'
+import { NULL_CLI } from '../../src/cli/reference.ts'
+import { ensureNode } from './bring-node.ts'
 import { bashCompletion, fishCompletion, zshCompletion } from './completion.ts'
 import { manual } from './manual.ts'
 import { stripElf } from './strip-elf.ts'
@@ -31,8 +31,8 @@ const DOC = 'usr/share/doc/proxmox-watchdog'
 export function debFiles(facts: PackageFacts): PackageFile[] {
   const { root, version, date } = facts
   const read = (path: string) => readFileSync(join(root, path))
-  const node = bringNode(root, facts.cpu)
-  const program = buildProgram(NOWHERE)
+  const node = ensureNode(root, facts.cpu)
+  const program = buildProgram(NULL_CLI)
   const folder = (from: string, to: string, which = /./) =>
     readdirSync(from, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile() && which.test(entry.name))

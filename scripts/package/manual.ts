@@ -10,12 +10,12 @@ const FILES = [
   ['/usr/share/doc/proxmox-watchdog/docs', 'The manual.'],
 ] as const
 
-const plain = (text: string) =>
+const escapeRoff = (text: string) =>
   text
     .replaceAll('\\', '\\e')
     .replaceAll('-', '\\-')
     .replaceAll(/^(?=[.'])/gm, '\\&')
-const item = (term: string, text: string) => `.TP\n.B ${plain(term)}\n${plain(text)}`
+const item = (term: string, text: string) => `.TP\n.B ${escapeRoff(term)}\n${escapeRoff(text)}`
 const options = (list: readonly Option[]) => list.map(({ flags, description }) => item(flags, `${description}.`))
 
 /** Generates the proxmox-watchdog(1) man page from the commands. The details of each command are in its `--help`. */
@@ -34,10 +34,10 @@ export function manual(program: Command, version: string, date: Date): string {
     '.SH SYNOPSIS',
     '.B proxmox\\-watchdog\n[options] \\fICOMMAND\\fR [\\fIarguments\\fR]',
     '.SH DESCRIPTION',
-    plain(program.description()),
+    escapeRoff(program.description()),
     '.PP',
-    plain('Most commands talk to the running service, and need root or a user in the group proxmox-watchdog.'),
-    plain('`proxmox-watchdog help COMMAND` describes one in full.'),
+    escapeRoff('Most commands talk to the running service, and need root or a user in the group proxmox-watchdog.'),
+    escapeRoff('`proxmox-watchdog help COMMAND` describes one in full.'),
     '.SH COMMANDS',
     ...commands,
     '.SH OPTIONS',
@@ -45,7 +45,9 @@ export function manual(program: Command, version: string, date: Date): string {
     '.SH FILES',
     ...FILES.map(([path, text]) => item(path, text)),
     '.SH EXIT STATUS',
-    plain('0 on success or if the answer is yes, and 1 if the answer is no. docs/exit-codes.md lists the other codes.'),
+    escapeRoff(
+      '0 on success or if the answer is yes, and 1 if the answer is no. docs/exit-codes.md lists the other codes.',
+    ),
     '.SH SEE ALSO',
     '.BR systemctl (1),\n.BR journalctl (1),\n.BR fping (8)',
   ].join('\n')}\n`

@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core'
 import { launchBrowser, openTab, SCREENS } from '../../test/page/browser.ts'
 import { PASSWORD, PageSite } from '../../test/page/page-site.ts'
 import { missingPeers } from '../../test/peers/find-peer.ts'
-import { bringPeers } from '../peers.ts'
+import { installPeers } from '../peers.ts'
 
 async function take(page: Page, name: string): Promise<void> {
   const path = `docs/pictures/${name}.png`
@@ -12,7 +12,7 @@ async function take(page: Page, name: string): Promise<void> {
   console.log(`${path} written.`)
 }
 
-if (missingPeers('chromium') !== undefined) await bringPeers((line) => console.error(line))
+if (missingPeers('chromium') !== undefined) await installPeers((line) => console.error(line))
 await using browser = await launchBrowser()
 await using site = await PageSite.open()
 const { page: desktop } = await openTab(browser, { colorScheme: 'light', viewport: { width: 1280, height: 1090 } })

@@ -2,14 +2,14 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 
-export type Ran = { readonly ok: boolean; readonly stdout: string; readonly stderr: string }
+export type RunResult = { readonly ok: boolean; readonly stdout: string; readonly stderr: string }
 
 /** Runs a program until it exits. It never rejects, and reports a failure to start in `stderr`. */
 export function run(
   command: string,
   args: readonly string[],
   options: { cwd?: string; signal: AbortSignal; env?: NodeJS.ProcessEnv; timeout?: number },
-): Promise<Ran> {
+): Promise<RunResult> {
   return new Promise((resolve) => {
     execFile(
       command,
@@ -74,7 +74,7 @@ export class Apt {
     return ran.ok ? null : { reason: lastError(ran.stderr) }
   }
 
-  #run(lists: 'system' | 'own', args: readonly string[], cwd?: string): Promise<Ran> {
+  #run(lists: 'system' | 'own', args: readonly string[], cwd?: string): Promise<RunResult> {
     const options = ['Acquire::http::Timeout=15', 'Acquire::https::Timeout=15', 'Acquire::Retries=1']
     // When run as root, apt downloads as its own user, who cannot write to this directory.
     options.push('APT::Sandbox::User=root', `Dir::Cache=${this.#dir}/cache`)

@@ -10,7 +10,7 @@ path-exclude /usr/share/man/*
 `
 
 /** These namespaces cut off the network and ensure that no process or mount outlives the installation. */
-const APART = ['--mount', '--pid', '--fork', '--kill-child', '--net', '--uts', '--ipc']
+const UNSHARE_FLAGS = ['--mount', '--pid', '--fork', '--kill-child', '--net', '--uts', '--ipc']
 
 /**
  * Installs Debian with its dpkg database into `root`, from the packages in `work`, which include debootstrap. They are
@@ -38,7 +38,7 @@ export async function debootstrap(
   const ran = await run(
     'unshare',
     [
-      ...[...APART, 'sh', join(work, 'debootstrap/usr/sbin/debootstrap')],
+      ...[...UNSHARE_FLAGS, 'sh', join(work, 'debootstrap/usr/sbin/debootstrap')],
       ...['--variant=minbase', '--no-check-gpg', `--unpack-tarball=${archive}`, suite, root],
     ],
     { signal, timeout: 0, env: { ...process.env, DEBOOTSTRAP_DIR: share, LC_ALL: 'C.UTF-8' } },
@@ -80,7 +80,7 @@ export async function extendRoot(
 ): Promise<{ readonly reason: string } | null> {
   const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C.UTF-8', DEBIAN_FRONTEND: 'noninteractive' }
   const script = ['sh', '-ec', EXTEND, 'sh', base, work, root, DPKG_SETTINGS]
-  const ran = await run('unshare', [...APART, ...script], { signal, timeout: 0, env })
+  const ran = await run('unshare', [...UNSHARE_FLAGS, ...script], { signal, timeout: 0, env })
   return ran.ok ? null : { reason: `apt-get install: ${ran.stderr.trim().split('\n').slice(-3).join(' ')}` }
 }
 

@@ -17,7 +17,7 @@ import { Apt, run } from './apt.ts'
 import { debootstrap, extendRoot } from './debootstrap.ts'
 import type { Recipe } from './recipes.ts'
 
-export type Found = { readonly path: string } | { readonly reason: string }
+export type PeerLocation = { readonly path: string } | { readonly reason: string }
 
 // The private directories of packages come first, so that real binaries are preferred over wrapper scripts of the same
 // name.
@@ -43,7 +43,7 @@ export async function unpack(
   apt: Apt,
   signal: AbortSignal,
   report: (line: string) => void,
-): Promise<Found> {
+): Promise<PeerLocation> {
   const home = join(cache, recipe.name)
   const stamp = stampOf(recipe)
   const wrapper = join(home, 'run', recipe.name)

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import type { Reporter, SerializedError, TestCase, TestModule } from 'vitest/node'
-import { type Named, SUMMARY_FILE, type Summary } from './summary.ts'
+import { SUMMARY_FILE, type Summary, type TestNote } from './summary.ts'
 
 type ConsoleLog = Parameters<NonNullable<Reporter['onUserConsoleLog']>>[0]
 
@@ -41,8 +41,11 @@ export default class SummaryReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly SerializedError[]): void {
     const file = process.env[SUMMARY_FILE]
     if (file === undefined) return
-    const failed: Named[] = unhandled.map((error) => ({ name: 'an error outside of any test', why: firstLine(error) }))
-    const skipped: Named[] = []
+    const failed: TestNote[] = unhandled.map((error) => ({
+      name: 'an error outside of any test',
+      why: firstLine(error),
+    }))
+    const skipped: TestNote[] = []
     let passed = 0
     for (const module of modules) {
       // If a file cannot be loaded or a setup hook fails, its tests are not counted, so the error is reported instead.

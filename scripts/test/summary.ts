@@ -1,10 +1,10 @@
-export type Named = { readonly name: string; readonly why: string }
+export type TestNote = { readonly name: string; readonly why: string }
 
 /** The results of a test run, including the names and reasons of failed and skipped tests. */
 export type Summary = {
   readonly passed: number
-  readonly failed: readonly Named[]
-  readonly skipped: readonly Named[]
+  readonly failed: readonly TestNote[]
+  readonly skipped: readonly TestNote[]
 }
 
 /** The environment variable that tells the reporter, which runs in another process, where to write the summary. */

@@ -1,12 +1,20 @@
 import { parseJson } from '../core/json.ts'
 import { type Failure, failure, type Result } from '../core/result.ts'
-import type { Credentials, Identified, LoginFailure, Logins, NewSession, OpenIdFailure, Role } from '../ports/access.ts'
+import type {
+  AuthenticationResult,
+  Credentials,
+  LoginFailure,
+  Logins,
+  NewSession,
+  OpenIdFailure,
+  Role,
+} from '../ports/access.ts'
 import type { AccountStore, StoredSession } from '../ports/account-store.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { OpenId, OpenIdSettings } from './openid.ts'
-import { type ProxySettings, proxyUser, showsSecret } from './proxy.ts'
+import { hasProxySecret, type ProxySettings, proxyUser } from './proxy.ts'
 import { roleOf } from './roles.ts'
-import { derive, digest, isPassword, TOKEN_PREFIX } from './secrets.ts'
+import { derive, digest, TOKEN_PREFIX, verifyPassword } from './secrets.ts'
 import { Sessions } from './sessions.ts'
 import { LoginThrottle } from './throttle.ts'
 
@@ -45,7 +53,7 @@ export class LoginService implements Logins {
     return { password: !users.ok || users.value.length > 0, openId: openId && { label: openId.label } }
   }
 
-  identify(shown: Credentials): Identified {
+  identify(shown: Credentials): AuthenticationResult {
     const token = /^Bearer +(\S+)$/i.exec(shown.header('authorization') ?? '')?.[1]
     if (token?.startsWith(TOKEN_PREFIX)) return this.#byToken(token)
     const own = shown.session === undefined ? {} : this.#bySession(shown.session)
@@ -55,14 +63,14 @@ export class LoginService implements Logins {
 
   isFromProxy(shown: Credentials): boolean {
     const { proxy } = this.#parts.settings()
-    return proxy !== undefined && showsSecret(shown, proxy)
+    return proxy !== undefined && hasProxySecret(shown, proxy)
   }
 
   async logIn(name: string, password: string, source: string): Promise<Result<NewSession, LoginFailure>> {
     const found = this.#parts.store.user(name.trim())
-    if (!found.ok) return failure('unavailable', this.#unreadable(found))
+    if (!found.ok) return failure('unavailable', this.#reportUnreadableStore(found))
     const user = found.value ?? { name, hash: '' }
-    const checked = await this.#throttle.attempt(source, () => isPassword(password, user.hash))
+    const checked = await this.#throttle.attempt(source, () => verifyPassword(password, user.hash))
     if (!checked.ok) {
       // An unknown name is not logged, because it may be a password typed into the wrong field.
       this.#warn('password', `A login as ${found.value?.name ?? 'an unknown user'} from ${source} failed.`)
@@ -80,27 +88,27 @@ export class LoginService implements Logins {
     const { openId } = this.#parts.settings()
     if (openId === undefined) return NO_PROVIDER
     const started = await (await this.#provider()).start(openId, redirectUri)
-    return started.ok ? started : this.#logged(started)
+    return started.ok ? started : this.#logFailure(started)
   }
 
   async finishOpenId(callback: URL, attempt: string): Promise<Result<NewSession, OpenIdFailure>> {
     const { openId } = this.#parts.settings()
     if (openId === undefined) return NO_PROVIDER
     const person = await (await this.#provider()).finish(openId, callback, attempt)
-    if (!person.ok) return this.#logged(person)
+    if (!person.ok) return this.#logFailure(person)
     const { name, groups } = person
     if (roleOf(groups, openId) === undefined) {
       const sentence = `${name} has no role in http.openId: the claim ${openId.groupsClaim} is ${JSON.stringify(groups)}.`
-      return this.#logged(failure('no-role', sentence))
+      return this.#logFailure(failure('no-role', sentence))
     }
     this.#parts.log('info', `${name} logged in through ${openId.issuer}.`)
     const basis = JSON.stringify([openId.issuer, ...groups])
     return { ok: true, ...this.#sessions.open({ name, via: 'openid', basis }) }
   }
 
-  #byToken(token: string): Identified {
+  #byToken(token: string): AuthenticationResult {
     const found = this.#parts.store.token(digest(token))
-    if (!found.ok) return { problem: this.#unreadable(found) }
+    if (!found.ok) return { problem: this.#reportUnreadableStore(found) }
     if (found.value === undefined) return { problem: 'This API token is wrong or was removed.' }
     const { name, role, expiresMs } = found.value
     if (expiresMs !== undefined && expiresMs <= this.#parts.clock.now().wallMs) {
@@ -112,16 +120,16 @@ export class LoginService implements Logins {
     return { identity: { name, role, via: 'token' } }
   }
 
-  #bySession(session: string): Identified {
+  #bySession(session: string): AuthenticationResult {
     const found = this.#sessions.find(session)
-    if (!found.ok) return { problem: this.#unreadable(found) }
+    if (!found.ok) return { problem: this.#reportUnreadableStore(found) }
     if (found.value === undefined) return {}
     const { name, via } = found.value
-    const role = this.#roleNow(found.value)
+    const role = this.#currentRole(found.value)
     return role === undefined ? {} : { identity: { name, role, via }, csrf: derive(session, 'csrf') }
   }
 
-  #roleNow({ name, via, basis }: StoredSession): Role | undefined {
+  #currentRole({ name, via, basis }: StoredSession): Role | undefined {
     if (via === 'password') {
       const user = this.#parts.store.user(name)
       return user.ok && user.value !== undefined && digest(user.value.hash) === basis ? user.value.role : undefined
@@ -136,12 +144,12 @@ export class LoginService implements Logins {
     return this.#openId
   }
 
-  #unreadable({ sentence }: Failure): string {
+  #reportUnreadableStore({ sentence }: Failure): string {
     this.#warn('store', sentence)
     return 'The accounts cannot be read; the watchdog’s log has the details.'
   }
 
-  #logged(failed: OpenIdFailure): OpenIdFailure {
+  #logFailure(failed: OpenIdFailure): OpenIdFailure {
     this.#warn(failed.code, failed.sentence)
     return failed
   }

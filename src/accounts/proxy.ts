@@ -1,7 +1,7 @@
 import { type Revealable, SecretMissing } from '../config/secret.ts'
-import type { Credentials, Identified } from '../ports/access.ts'
+import type { AuthenticationResult, Credentials } from '../ports/access.ts'
 import { type RoleGroups, roleOf } from './roles.ts'
-import { derive, isSame } from './secrets.ts'
+import { constantTimeEquals, derive } from './secrets.ts'
 
 export type ProxySettings = RoleGroups & {
   readonly secret: Revealable
@@ -15,10 +15,10 @@ const SECRET_HEADER = 'X-Proxy-Secret'
 /**
  * Reports whether the request carries the proxy's secret. If the configured secret is unreadable, no request matches.
  */
-export function showsSecret(shown: Credentials, { secret }: ProxySettings): boolean {
+export function hasProxySecret(shown: Credentials, { secret }: ProxySettings): boolean {
   const given = shown.header(SECRET_HEADER)
   try {
-    return given !== undefined && isSame(given, secret.reveal())
+    return given !== undefined && constantTimeEquals(given, secret.reveal())
   } catch (error) {
     if (error instanceof SecretMissing) return false
     throw error
@@ -29,12 +29,12 @@ export function showsSecret(shown: Credentials, { secret }: ProxySettings): bool
  * Returns the user that an authenticating proxy names. Anyone can send these headers, so the proxy's secret is
  * required.
  */
-export function proxyUser(shown: Credentials, settings: ProxySettings): Identified {
+export function proxyUser(shown: Credentials, settings: ProxySettings): AuthenticationResult {
   // Proxies send UTF-8, and Node reads headers as Latin-1.
   const text = (header: string) => Buffer.from(shown.header(header) ?? '', 'latin1').toString()
   const name = text(settings.userHeader)
   if (name === '') return {}
-  if (!showsSecret(shown, settings)) {
+  if (!hasProxySecret(shown, settings)) {
     return { problem: `The proxy named a user, but its ${SECRET_HEADER} header does not match http.proxy.secret.` }
   }
   const groups = text(settings.groupsHeader)

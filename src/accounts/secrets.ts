@@ -13,7 +13,7 @@ export function derive(secret: string, purpose: string): string {
   return createHmac('sha256', secret).update(purpose).digest('base64url')
 }
 
-export function isSame(shown: string, wanted: string): boolean {
+export function constantTimeEquals(shown: string, wanted: string): boolean {
   return timingSafeEqual(Buffer.from(digest(shown)), Buffer.from(digest(wanted)))
 }
 
@@ -21,14 +21,14 @@ export function isSame(shown: string, wanted: string): boolean {
  * These parameters use 32 MiB while hashing. glibc returns a block of that size to the system but would keep a smaller
  * one.
  */
-const COST = { N: 2 ** 15, r: 8, p: 3 }
-const SCHEME = `scrypt:${COST.N}:${COST.r}:${COST.p}`
+const SCRYPT_COST = { N: 2 ** 15, r: 8, p: 3 }
+const SCHEME = `scrypt:${SCRYPT_COST.N}:${SCRYPT_COST.r}:${SCRYPT_COST.p}`
 
 /** Hashes a password off the main thread. The result has the form `scrypt:N:r:p$SALT$KEY`. */
 export function hashPassword(password: string, salt = randomSecret(16)): Promise<string> {
   return new Promise((resolve, reject) => {
     // The password is normalized because keyboards compose accented letters in different ways.
-    scrypt(password.normalize('NFKC'), salt, 32, { ...COST, maxmem: 2 ** 26 }, (error, key) =>
+    scrypt(password.normalize('NFKC'), salt, 32, { ...SCRYPT_COST, maxmem: 2 ** 26 }, (error, key) =>
       error === null ? resolve([SCHEME, salt, key.toString('base64url')].join('$')) : reject(error),
     )
   })
@@ -37,6 +37,6 @@ export function hashPassword(password: string, salt = randomSecret(16)): Promise
 /**
  * Verifies a password. It takes equally long without a stored hash, so that timing does not reveal which users exist.
  */
-export async function isPassword(password: string, stored = ''): Promise<boolean> {
-  return isSame(await hashPassword(password, stored.split('$')[1]), stored)
+export async function verifyPassword(password: string, stored = ''): Promise<boolean> {
+  return constantTimeEquals(await hashPassword(password, stored.split('$')[1]), stored)
 }

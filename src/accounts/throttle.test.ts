@@ -1,6 +1,12 @@
 import { expect, it, vi } from 'vitest'
 import { ahead } from '../../test/faces/clock.ts'
-import { FORGET_AFTER_MS, FREE_FAILURES, LoginThrottle, MAX_QUEUED_LOGINS, PAUSE_AFTER_FAILURE_MS } from './throttle.ts'
+import {
+  FAILURES_BEFORE_DELAY,
+  FORGET_AFTER_MS,
+  LoginThrottle,
+  MAX_QUEUED_LOGINS,
+  PAUSE_AFTER_FAILURE_MS,
+} from './throttle.ts'
 
 function rig() {
   const clock = { ms: 0, pace: 1, now: () => ahead(clock.ms), sleep: vi.fn(async () => {}) }
@@ -15,8 +21,8 @@ function rig() {
 
 it('after five failures the login delay doubles up to a minute, applies to the right password too, and eventually resets', async () => {
   const { clock, attempt } = rig()
-  for (let n = 0; n < FREE_FAILURES; n++) expect([await attempt(true), await attempt()]).toEqual([0, 0])
-  expect(clock.sleep.mock.calls).toEqual(Array(FREE_FAILURES).fill([PAUSE_AFTER_FAILURE_MS]))
+  for (let n = 0; n < FAILURES_BEFORE_DELAY; n++) expect([await attempt(true), await attempt()]).toEqual([0, 0])
+  expect(clock.sleep.mock.calls).toEqual(Array(FAILURES_BEFORE_DELAY).fill([PAUSE_AFTER_FAILURE_MS]))
   for (const seconds of [2, 4, 8, 16, 32, 60, 60]) {
     expect(await attempt(true)).toBe(seconds * 1000)
     clock.ms += seconds * 1000

@@ -1,9 +1,9 @@
-import { spell } from '../core/phrase.ts'
+import { durationText } from '../core/phrase.ts'
 import { failure, type Result } from '../core/result.ts'
 import type { LoginFailure } from '../ports/access.ts'
 import type { Clock } from '../ports/clock.ts'
 
-export const FREE_FAILURES = 5
+export const FAILURES_BEFORE_DELAY = 5
 export const MAX_WAIT_MS = 60_000
 export const MAX_QUEUED_LOGINS = 16
 export const FORGET_AFTER_MS = 15 * 60_000
@@ -29,21 +29,21 @@ export class LoginThrottle {
     const nowMs = this.#clock.now().monoMs
     this.#forget(nowMs)
     const record = this.#sources.get(source) ?? { failures: 0, lastMs: nowMs }
-    const waitMs = record.lastMs + waitAfter(record.failures) - nowMs
-    if (waitMs > 0) return later('Too many failed logins from this address.', waitMs)
-    if (this.#queued >= MAX_QUEUED_LOGINS) return later('Too many logins are waiting.', 1000)
+    const waitMs = record.lastMs + delayAfterFailures(record.failures) - nowMs
+    if (waitMs > 0) return throttledFailure('Too many failed logins from this address.', waitMs)
+    if (this.#queued >= MAX_QUEUED_LOGINS) return throttledFailure('Too many logins are waiting.', 1000)
     // The attempt is counted as a failure in advance, so that concurrent guesses are throttled too.
     record.failures += 1
     record.lastMs = nowMs
     this.#sources.delete(source)
     this.#sources.set(source, record)
-    if (!(await this.#inTurn(check))) return failure('unauthorized', 'The name or the password is wrong.')
+    if (!(await this.#checkSerially(check))) return failure('unauthorized', 'The name or the password is wrong.')
     // Earlier failures are kept. Otherwise a viewer could reset the count between guesses at an operator's password.
     record.failures -= 1
     return { ok: true }
   }
 
-  #inTurn(check: () => Promise<boolean>): Promise<boolean> {
+  #checkSerially(check: () => Promise<boolean>): Promise<boolean> {
     this.#queued += 1
     const turn = this.#queue.then(async () => {
       try {
@@ -66,11 +66,11 @@ export class LoginThrottle {
   }
 }
 
-function waitAfter(failures: number): number {
-  return failures < FREE_FAILURES ? 0 : Math.min(MAX_WAIT_MS, 2000 * 2 ** (failures - FREE_FAILURES))
+function delayAfterFailures(failures: number): number {
+  return failures < FAILURES_BEFORE_DELAY ? 0 : Math.min(MAX_WAIT_MS, 2000 * 2 ** (failures - FAILURES_BEFORE_DELAY))
 }
 
-function later(why: string, waitMs: number): LoginFailure {
+function throttledFailure(why: string, waitMs: number): LoginFailure {
   const retryInMs = Math.ceil(waitMs / 1000) * 1000
-  return { ...failure('too-many-logins', `${why} Try again in ${spell(retryInMs)}.`), retryInMs }
+  return { ...failure('too-many-logins', `${why} Try again in ${durationText(retryInMs)}.`), retryInMs }
 }

@@ -1,20 +1,20 @@
 export const HOOK_PATH = '/hooks/alertmanager'
 
 /** Matches host names on private networks, which rarely sit behind a redirect to https. */
-const INSIDE =
+const PRIVATE_HOST_NAME =
   /(?:^[^.]+|\.(?:local|lan|home|internal|intranet|localdomain|home\.arpa|svc|cluster\.local|test|localhost))$/i
-const ADDRESS = /^(?:\d+\.\d+\.\d+\.\d+|\[.*\])$/
+const IP_ADDRESS = /^(?:\d+\.\d+\.\d+\.\d+|\[.*\])$/
 const BALANCER = /(?:^|[.-])(?:lb|vip|haproxy|proxy|ha|balancer|loadbalancer|ingress|gateway|gw|virtual)\d*(?:[.-]|$)/i
 
 /** Returns a URL that is safe to print. The user, path and query are removed because they may contain a token. */
-export function shownAddress(url: string): string {
+export function redactedUrl(url: string): string {
   if (!URL.canParse(url)) return 'its address'
   const { protocol, host, pathname } = new URL(url)
-  return `${protocol}//${host}${isHook(url) ? pathname : pathname === '/' ? '' : '/...'}`
+  return `${protocol}//${host}${isRelayHookUrl(url) ? pathname : pathname === '/' ? '' : '/...'}`
 }
 
 /** Reports whether the URL has the path of a relay's Alertmanager hook. */
-export function isHook(url: string): boolean {
+export function isRelayHookUrl(url: string): boolean {
   return URL.canParse(url) && new URL(url).pathname.replace(/\/+$/, '').endsWith(HOOK_PATH)
 }
 
@@ -23,21 +23,22 @@ export function hostOf(url: string): string {
 }
 
 /** Guesses from the host name whether the URL points to a load balancer. */
-export function looksBalanced(url: string): boolean {
+export function looksLikeLoadBalancer(url: string): boolean {
   return URL.canParse(url) && BALANCER.test(new URL(url).hostname)
 }
 
 /** Returns why a POST to the URL is likely to be redirected, or undefined if nothing suggests a redirect. */
-export function redirectSuspicion(url: string): string | undefined {
+export function likelyRedirectReason(url: string): string | undefined {
   const { protocol, hostname, port, pathname } = new URL(url)
-  const outside = !ADDRESS.test(hostname) && !INSIDE.test(hostname)
+  const outside = !IP_ADDRESS.test(hostname) && !PRIVATE_HOST_NAME.test(hostname)
   // `port` is empty if it is the default port of the scheme.
   if (protocol === 'http:' && port === '443') return 'it uses http with the https port'
   if (protocol === 'https:' && port === '80') return 'it uses https with the http port'
   if (protocol === 'http:' && port === '' && outside)
     return 'it uses http, which public servers usually redirect to https'
   if (pathname === '/') return 'it has no path, and servers often redirect their root'
-  if (pathname.endsWith('/') && isHook(url)) return 'its path has a trailing slash, which the hook path does not'
+  if (pathname.endsWith('/') && isRelayHookUrl(url))
+    return 'its path has a trailing slash, which the hook path does not'
   return undefined
 }
 
@@ -50,16 +51,16 @@ export function hookAddress(relay: string): string {
 }
 
 /** A service that is known to reject Alertmanager webhooks, with advice on what to configure instead. */
-export type Deaf = { readonly what: string; readonly answer: string; readonly remedy: string }
+export type IncompatibleService = { readonly what: string; readonly answer: string; readonly remedy: string }
 
-const ITSELF: Deaf = {
+const ALERTMANAGER_API: IncompatibleService = {
   what: "Alertmanager's own API, which receives alerts",
   answer: 'It rejects notifications with HTTP 400',
   remedy:
     'Give the address of the service that notifies people. The address of Alertmanager itself belongs in prometheus.yml.',
 }
 
-const another = (what: string, remedy: string): Deaf => ({
+const otherService = (what: string, remedy: string): IncompatibleService => ({
   what,
   answer: 'It does not understand what Alertmanager posts',
   remedy,
@@ -70,29 +71,32 @@ const another = (what: string, remedy: string): Deaf => ({
  * webhook (notify/webhook/webhook.go) and does not retry after a 4xx. A path such as /api/v1/alerts is too generic to
  * identify a service.
  */
-const KNOWN: readonly (readonly [address: RegExp, deaf: Deaf])[] = [
-  [/^[^/]*\/(?:.*\/)?api\/v2\/(?:alerts(?:\/groups)?|silences?|status|receivers)\/*$/, ITSELF],
-  [/^(?:[^/]*:9093|[^/]*alertmanager[^/]*|[^/]*\/(?:.*\/)?alertmanager)\/(?:.*\/)?api\/v1\/alerts\/*$/i, ITSELF],
-  [/^[^/]*:9093\/*(?:-\/(?:healthy|ready|reload)\/*)?$/, ITSELF],
+const INCOMPATIBLE_SERVICES: readonly (readonly [address: RegExp, deaf: IncompatibleService])[] = [
+  [/^[^/]*\/(?:.*\/)?api\/v2\/(?:alerts(?:\/groups)?|silences?|status|receivers)\/*$/, ALERTMANAGER_API],
+  [
+    /^(?:[^/]*:9093|[^/]*alertmanager[^/]*|[^/]*\/(?:.*\/)?alertmanager)\/(?:.*\/)?api\/v1\/alerts\/*$/i,
+    ALERTMANAGER_API,
+  ],
+  [/^[^/]*:9093\/*(?:-\/(?:healthy|ready|reload)\/*)?$/, ALERTMANAGER_API],
   [
     /^[^/]*:9090\/(?:.*\/)?(?:api\/v1\/.*)?$/,
-    another('Prometheus', 'Give the address of the service that notifies people.'),
+    otherService('Prometheus', 'Give the address of the service that notifies people.'),
   ],
   [
     /^(?:\w+\.)?discord(?:app)?\.com\/api\/(?:v\d+\/)?webhooks\//,
-    another('a Discord webhook', 'Use `discord_configs`, or post to proxmox-watchdog.'),
+    otherService('a Discord webhook', 'Use `discord_configs`, or post to proxmox-watchdog.'),
   ],
-  [/^hooks\.slack(?:-gov)?\.com\/services\//, another('a Slack webhook', 'Use `slack_configs`.')],
+  [/^hooks\.slack(?:-gov)?\.com\/services\//, otherService('a Slack webhook', 'Use `slack_configs`.')],
   [
     /^[^/]*\.webhook\.office\.com\//,
-    another('a Microsoft Teams webhook', 'Use `msteams_configs` (0.26) or `msteamsv2_configs` (0.28).'),
+    otherService('a Microsoft Teams webhook', 'Use `msteams_configs` (0.26) or `msteamsv2_configs` (0.28).'),
   ],
-  [/^api\.telegram\.org\//, another('the Telegram API', 'Use `telegram_configs`.')],
-  [/^api\.pushover\.net\//, another('the Pushover API', 'Use `pushover_configs`.')],
+  [/^api\.telegram\.org\//, otherService('the Telegram API', 'Use `telegram_configs`.')],
+  [/^api\.pushover\.net\//, otherService('the Pushover API', 'Use `pushover_configs`.')],
 ]
 
-export function deafAddress(url: string): Deaf | undefined {
+export function findIncompatibleService(url: string): IncompatibleService | undefined {
   if (!URL.canParse(url)) return undefined
   const { host, pathname } = new URL(url)
-  return KNOWN.find(([address]) => address.test(`${host}${pathname}`))?.[1]
+  return INCOMPATIBLE_SERVICES.find(([address]) => address.test(`${host}${pathname}`))?.[1]
 }

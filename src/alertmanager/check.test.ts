@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { readDocument } from '../config/yaml/document.ts'
 import { checkAlertmanager } from './check.ts'
 import { FINDING_CODES } from './finding.ts'
-import { everyRoute, periodMs, resolve } from './routes.ts'
+import { flattenRoutes, matchRoutes, periodMs } from './routes.ts'
 
 const OPTIONS = { deadMan: 'Watchdog', relays: ['http://10.0.0.7:8000'] }
 const nowhere = { position: () => undefined }
@@ -107,8 +107,8 @@ describe('the routing tree', () => {
     fc.assert(
       fc.property(anything, fc.dictionary(fc.string(), fc.string()), (data, labels) => {
         const { model } = checkAlertmanager({ data: { route: data }, ...nowhere }, OPTIONS)
-        if (model.route.matchers.length === 0) expect(resolve(model.route, labels).length).toBeGreaterThan(0)
-        for (const route of everyRoute(model.route)) expect(periodMs(route)).toBeGreaterThan(route.repeatIntervalMs)
+        if (model.route.matchers.length === 0) expect(matchRoutes(model.route, labels).length).toBeGreaterThan(0)
+        for (const route of flattenRoutes(model.route)) expect(periodMs(route)).toBeGreaterThan(route.repeatIntervalMs)
       }),
     )
   })
@@ -118,7 +118,7 @@ describe('the routing tree', () => {
       'x: &base { receiver: a, repeat_interval: 1h }\nroute:\n  <<: *base\n  routes:\n    - <<: *base\n      receiver: b\n      matchers: [a="b"]\nreceivers: [{ name: a }, { name: b }]\n',
     )
     expect(
-      resolve(model.route, { a: 'b' }).map(({ receiver, repeatIntervalMs }) => [receiver, repeatIntervalMs]),
+      matchRoutes(model.route, { a: 'b' }).map(({ receiver, repeatIntervalMs }) => [receiver, repeatIntervalMs]),
     ).toEqual([['b', 3_600_000]])
   })
 })

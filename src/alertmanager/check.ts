@@ -1,61 +1,69 @@
-import { criticalIsDelivered, inhibitsEverywhere } from './checks/critical.ts'
-import { deadManInhibited, deadMansSwitch } from './checks/dead-man.ts'
-import { receiversOfRoutes, receiversThemselves } from './checks/receivers.ts'
-import { twoRelays } from './checks/relays.ts'
-import { repeatEqualsGroup, rootRoute, timeIntervals, unreachedRoutes } from './checks/structure.ts'
-import { addresses, redirectsFollowed, sendResolved, truncation } from './checks/webhooks.ts'
-import type { Source } from './entry.ts'
-import type { Finding } from './finding.ts'
+import { checkCriticalDelivery, checkInhibitScope } from './checks/critical.ts'
+import { checkDeadManInhibition, checkDeadMansSwitch } from './checks/dead-man.ts'
+import { checkReceivers, checkRouteReceivers } from './checks/receivers.ts'
+import { checkRelayRedundancy } from './checks/relays.ts'
+import { checkRepeatInterval, checkRootRoute, checkTimeIntervals, checkUnreachableRoutes } from './checks/structure.ts'
+import { checkFollowRedirects, checkSendResolved, checkTruncation, checkWebhookUrls } from './checks/webhooks.ts'
+import type { YamlSource } from './entry.ts'
+import type { AlertmanagerFinding } from './finding.ts'
 import type { Labels } from './matcher-types.ts'
-import { type Check, type CheckOptions, CRITICAL, deadManLabels, type Model, modelOf, waysOf } from './model.ts'
+import {
+  type AlertmanagerModel,
+  type Check,
+  type CheckOptions,
+  CRITICAL,
+  deadManLabels,
+  matchingRoutes,
+  modelOf,
+} from './model.ts'
 import { periodMs } from './routes.ts'
 
 const CHECKS: readonly Check[] = [
-  rootRoute,
-  receiversOfRoutes,
-  receiversThemselves,
-  unreachedRoutes,
-  timeIntervals,
-  deadMansSwitch,
-  deadManInhibited,
-  criticalIsDelivered,
-  inhibitsEverywhere,
-  repeatEqualsGroup,
-  twoRelays,
-  sendResolved,
-  truncation,
-  addresses,
-  redirectsFollowed,
+  checkRootRoute,
+  checkRouteReceivers,
+  checkReceivers,
+  checkUnreachableRoutes,
+  checkTimeIntervals,
+  checkDeadMansSwitch,
+  checkDeadManInhibition,
+  checkCriticalDelivery,
+  checkInhibitScope,
+  checkRepeatInterval,
+  checkRelayRedundancy,
+  checkSendResolved,
+  checkTruncation,
+  checkWebhookUrls,
+  checkFollowRedirects,
 ]
 
-export type PlacedFinding = Finding & { readonly line?: number; readonly column?: number }
+export type PlacedFinding = AlertmanagerFinding & { readonly line?: number; readonly column?: number }
 
 /** A receiver that an alert is routed to, and how often the notification repeats while the alert keeps firing. */
-export type Way = { readonly receiver: string; readonly tellsSomebody: boolean; readonly everyMs: number }
+export type AlertDestination = { readonly receiver: string; readonly tellsSomebody: boolean; readonly everyMs: number }
 
-export type Report = {
+export type AlertmanagerReport = {
   /** The findings, sorted by their position in the file. */
   readonly findings: readonly PlacedFinding[]
-  readonly deadMan: readonly Way[]
-  readonly critical: readonly Way[]
-  readonly model: Model
+  readonly deadMan: readonly AlertDestination[]
+  readonly critical: readonly AlertDestination[]
+  readonly model: AlertmanagerModel
 }
 
 /** Interprets a parsed alertmanager.yml as Alertmanager does and reports its pitfalls. It never throws. */
-export function checkAlertmanager(source: Source, options: CheckOptions): Report {
-  const findings: Finding[] = []
+export function checkAlertmanager(source: YamlSource, options: CheckOptions): AlertmanagerReport {
+  const findings: AlertmanagerFinding[] = []
   const model = modelOf(source, options, findings)
   for (const check of CHECKS) findings.push(...check(model))
   return {
-    findings: placed(findings, source),
-    deadMan: ways(model, deadManLabels(options)),
-    critical: ways(model, CRITICAL),
+    findings: locateFindings(findings, source),
+    deadMan: destinationsOf(model, deadManLabels(options)),
+    critical: destinationsOf(model, CRITICAL),
     model,
   }
 }
 
 /** Adds a line and column to each finding, removes duplicates and sorts the findings by position. */
-export function placed(findings: readonly Finding[], source: Source): readonly PlacedFinding[] {
+export function locateFindings(findings: readonly AlertmanagerFinding[], source: YamlSource): readonly PlacedFinding[] {
   const seen = new Set<string>()
   return findings
     .map((one): PlacedFinding => ({ ...one, ...source.position(one.path, one.at) }))
@@ -66,8 +74,8 @@ export function placed(findings: readonly Finding[], source: Source): readonly P
     .sort((a, b) => (a.line ?? 0) - (b.line ?? 0) || (a.column ?? 0) - (b.column ?? 0))
 }
 
-function ways(model: Model, labels: Labels): readonly Way[] {
-  const { all, notifying } = waysOf(model, labels)
+function destinationsOf(model: AlertmanagerModel, labels: Labels): readonly AlertDestination[] {
+  const { all, notifying } = matchingRoutes(model, labels)
   return all.map((route) => ({
     receiver: route.receiver,
     tellsSomebody: notifying.includes(route),

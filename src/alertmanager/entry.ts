@@ -1,13 +1,13 @@
 export type Path = readonly (string | number)[]
 
 /** A parsed YAML file that can look up the position of each value. Lines and columns start at 1. */
-export type Source = {
+export type YamlSource = {
   readonly data: unknown
   position(path: Path, at?: 'key' | 'value'): { readonly line: number; readonly column: number } | undefined
 }
 
 /** The source text of an unquoted scalar other than null. Its type depends on the key that it is used for. */
-export class Unquoted {
+export class UnquotedScalar {
   readonly text: string
 
   constructor(text: string) {
@@ -20,7 +20,7 @@ const TRUE = /^(?:[yY]|yes|Yes|YES|on|On|ON|true|True|TRUE)$/
 const FALSE = /^(?:[nN]|no|No|NO|off|Off|OFF|false|False|FALSE)$/
 
 /** A location in the file, which may or may not hold a value. Its accessors never throw, whatever the value is. */
-export class Entry {
+export class YamlEntry {
   readonly value: unknown
   readonly path: Path
 
@@ -39,32 +39,32 @@ export class Entry {
       typeof this.value === 'object' &&
       this.value !== null &&
       !Array.isArray(this.value) &&
-      !(this.value instanceof Unquoted)
+      !(this.value instanceof UnquotedScalar)
     )
   }
 
   /** Whether the value is an unquoted scalar, which may be read as a number or a boolean. */
   get isUnquoted(): boolean {
-    return this.value instanceof Unquoted || typeof this.value === 'number' || typeof this.value === 'boolean'
+    return this.value instanceof UnquotedScalar || typeof this.value === 'number' || typeof this.value === 'boolean'
   }
 
-  get(key: string): Entry {
+  get(key: string): YamlEntry {
     const own = this.isMap && Object.hasOwn(this.value as object, key)
-    return new Entry(own ? (this.value as Record<string, unknown>)[key] : undefined, [...this.path, key])
+    return new YamlEntry(own ? (this.value as Record<string, unknown>)[key] : undefined, [...this.path, key])
   }
 
   /** Returns the items of a list, or an empty array for any other value. */
-  items(): Entry[] {
-    return Array.isArray(this.value) ? this.value.map((item, index) => new Entry(item, [...this.path, index])) : []
+  items(): YamlEntry[] {
+    return Array.isArray(this.value) ? this.value.map((item, index) => new YamlEntry(item, [...this.path, index])) : []
   }
 
-  fields(): (readonly [string, Entry])[] {
+  fields(): (readonly [string, YamlEntry])[] {
     return this.isMap ? Object.keys(this.value as object).map((key) => [key, this.get(key)] as const) : []
   }
 
   /** Returns the text of a scalar, or undefined for null and any other value. */
   text(): string | undefined {
-    if (this.value instanceof Unquoted) return this.value.text
+    if (this.value instanceof UnquotedScalar) return this.value.text
     return ['string', 'number', 'boolean'].includes(typeof this.value) ? String(this.value) : undefined
   }
 

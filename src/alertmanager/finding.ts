@@ -1,4 +1,4 @@
-import type { Entry, Path } from './entry.ts'
+import type { Path, YamlEntry } from './entry.ts'
 
 export type FindingSeverity = 'error' | 'warning' | 'note'
 
@@ -47,7 +47,7 @@ export const FINDING_CODES = [
 ] as const
 export type FindingCode = (typeof FINDING_CODES)[number]
 
-export type Finding = {
+export type AlertmanagerFinding = {
   readonly code: FindingCode
   /** An `error` means that alerts are lost or the file is rejected. A `warning` means that this may happen. */
   readonly severity: FindingSeverity
@@ -65,9 +65,9 @@ export type Finding = {
 export function finding(
   severity: FindingSeverity,
   code: FindingCode,
-  where: Entry,
-  words: Pick<Finding, 'sentence' | 'why' | 'remedy'>,
-  at: Finding['at'] = 'value',
-): Finding {
+  where: YamlEntry,
+  words: Pick<AlertmanagerFinding, 'sentence' | 'why' | 'remedy'>,
+  at: AlertmanagerFinding['at'] = 'value',
+): AlertmanagerFinding {
   return { code, severity, path: where.path, at, ...words }
 }

@@ -3,7 +3,7 @@ import type { Operator, RawMatcher } from './matcher-types.ts'
 const TOKEN = /\s*(?:([{},])|(=~|!=|!~|=)|("(?:[^"\\\n]|\\.)*")|([^\s{}!=~,\\"'`]+))/y
 /** Matches the escape sequences of Go's `strconv.Unquote`. */
 const ESCAPE = /\\(?:([abfnrtv\\"])|x([\da-fA-F]{2})|([0-3][0-7]{2})|u([\da-fA-F]{4})|U([\da-fA-F]{8})|([\s\S]?))/g
-const LETTERS: Readonly<Record<string, string>> = {
+const ESCAPE_LETTERS: Readonly<Record<string, string>> = {
   ...{ a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' },
   ...{ '\\': '\\', '"': '"' },
 }
@@ -42,7 +42,7 @@ function tokensOf(source: string): Token[] | undefined {
     const found = TOKEN.exec(text)
     if (found === null) return undefined
     const [, sign, operator, quoted, plain] = found
-    const value = quoted === undefined ? plain : unquoted(quoted.slice(1, -1))
+    const value = quoted === undefined ? plain : unescapeGoString(quoted.slice(1, -1))
     if (sign !== undefined) tokens.push(sign)
     else if (operator !== undefined) tokens.push({ operator: operator as Operator })
     else if (value !== undefined) tokens.push({ text: value })
@@ -51,10 +51,10 @@ function tokensOf(source: string): Token[] | undefined {
   return tokens
 }
 
-function unquoted(text: string): string | undefined {
+function unescapeGoString(text: string): string | undefined {
   let isRight = true
   const value = text.replace(ESCAPE, (_, letter, hex, octal, short, long) => {
-    if (letter !== undefined) return LETTERS[letter] as string
+    if (letter !== undefined) return ESCAPE_LETTERS[letter] as string
     const code = Number.parseInt(octal ?? hex ?? short ?? long ?? '', octal === undefined ? 16 : 8)
     if (code <= 0x10ffff) return String.fromCodePoint(code)
     isRight = false

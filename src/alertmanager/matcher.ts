@@ -40,15 +40,15 @@ export function allMatch(matchers: readonly Matcher[], labels: Labels): boolean 
  * grammar of `labels.ParseMatchers` in 0.25 first and falls back to the one added in 0.27 (matcher/compat/parse.go).
  */
 export function parseMatchers(text: string): ParsedMatchers {
-  const classic = readClassic(text)
-  if (classic.ok) return compiled(classic.matchers)
+  const classic = parseClassicMatchers(text)
+  if (classic.ok) return compileMatchers(classic.matchers)
   const newer = readUtf8Matchers(text)
   if (newer === undefined) return classic
-  const made = compiled(newer)
+  const made = compileMatchers(newer)
   return made.ok ? { ...made, since: made.since ?? '0.27' } : made
 }
 
-function compiled(raw: readonly RawMatcher[]): ParsedMatchers {
+function compileMatchers(raw: readonly RawMatcher[]): ParsedMatchers {
   const matchers: Matcher[] = []
   let since: string | undefined
   for (const { name, operator, value } of raw) {
@@ -60,14 +60,14 @@ function compiled(raw: readonly RawMatcher[]): ParsedMatchers {
   return { ok: true, matchers, since }
 }
 
-type Raw = Result<{ matchers: readonly RawMatcher[] }>
+type RawMatchersResult = Result<{ matchers: readonly RawMatcher[] }>
 
-function readClassic(text: string): Raw {
+function parseClassicMatchers(text: string): RawMatchersResult {
   const matchers: RawMatcher[] = []
-  for (const part of partsOf(text.replace(/^\{/, '').replace(/\}$/, ''))) {
+  for (const part of splitAtCommas(text.replace(/^\{/, '').replace(/\}$/, ''))) {
     const [, name = '', operator, raw = ''] = MATCHER.exec(part) ?? []
     if (operator === undefined) return { ok: false, sentence: 'this is not a matcher, such as severity="critical"' }
-    const value = unquoted(raw)
+    const value = unquoteValue(raw)
     if (value === undefined) return { ok: false, sentence: 'a double quote is misplaced or missing' }
     matchers.push({ name, operator: operator as Operator, value })
   }
@@ -75,7 +75,7 @@ function readClassic(text: string): Raw {
 }
 
 /** Splits the text at commas outside quotes. A trailing comma is ignored. */
-function partsOf(text: string): string[] {
+function splitAtCommas(text: string): string[] {
   const parts = ['']
   let quoted = false
   let escaped = false
@@ -92,7 +92,7 @@ function partsOf(text: string): string[] {
 }
 
 /** Unescapes a quoted or unquoted value. A backslash is literal unless `"`, `\` or `n` follows it. */
-function unquoted(raw: string): string | undefined {
+function unquoteValue(raw: string): string | undefined {
   const quoted = raw.startsWith('"')
   if (quoted && (raw.length < 2 || !raw.endsWith('"'))) return undefined
   const inner = quoted ? raw.slice(1, -1) : raw

@@ -1,11 +1,11 @@
-import { Entry, type Source } from './entry.ts'
-import type { Finding } from './finding.ts'
-import type { Need, Notes } from './grammar/notes.ts'
-import { needsNewer, readGrammar } from './grammar/refusals.ts'
+import { YamlEntry, type YamlSource } from './entry.ts'
+import type { AlertmanagerFinding } from './finding.ts'
+import type { FindingCollector, VersionRequirement } from './grammar/notes.ts'
+import { validateGrammar, versionFindings } from './grammar/refusals.ts'
 import type { Labels, Matcher } from './matcher-types.ts'
-import { matchersOf, pairs } from './read-matchers.ts'
+import { matchersOf, parseLegacyMatchers } from './read-matchers.ts'
 import { type Receiver, receiversOf, type Webhook, webhooksOf } from './receivers.ts'
-import { type Route, resolve, routesOf } from './routes.ts'
+import { matchRoutes, type Route, routesOf } from './routes.ts'
 
 export type CheckOptions = {
   /** The name of the always-firing alert that feeds the dead man's switch. */
@@ -15,27 +15,27 @@ export type CheckOptions = {
 }
 
 /** The parsed form of an alertmanager.yml that the checks work on. */
-export type Model = {
+export type AlertmanagerModel = {
   readonly options: CheckOptions
-  readonly root: Entry
+  readonly root: YamlEntry
   readonly route: Route
   readonly receivers: readonly Receiver[]
   readonly webhooks: readonly Webhook[]
   readonly inhibitions: readonly Inhibition[]
   /** The settings that require a newer Alertmanager. */
-  readonly needs: readonly Need[]
+  readonly needs: readonly VersionRequirement[]
 }
 
-export type Check = (model: Model) => readonly Finding[]
+export type Check = (model: AlertmanagerModel) => readonly AlertmanagerFinding[]
 
 /** Builds the model. Invalid parts of the file are added to `findings` and left out of the model. */
-export function modelOf(source: Source, options: CheckOptions, findings: Finding[]): Model {
-  const root = new Entry(source.data)
+export function modelOf(source: YamlSource, options: CheckOptions, findings: AlertmanagerFinding[]): AlertmanagerModel {
+  const root = new YamlEntry(source.data)
   const receivers = receiversOf(root)
-  const notes = readGrammar(root)
+  const notes = validateGrammar(root)
   const route = routesOf(root.get('route'), notes)
   const inhibitions = inhibitionsOf(root, notes)
-  findings.push(...notes.findings, ...needsNewer(notes.needs))
+  findings.push(...notes.findings, ...versionFindings(notes.needs))
   return { options, root, route, receivers, webhooks: webhooksOf(receivers, root), inhibitions, needs: notes.needs }
 }
 
@@ -49,58 +49,60 @@ export const CRITICAL: Labels = { alertname: 'AnyCriticalAlert', severity: 'crit
 /** A sample non-critical alert. */
 export const WARNING: Labels = { alertname: 'AnyOtherAlert', severity: 'warning' }
 
-export function integrationsOf({ receivers }: Model, { receiver }: Route): Receiver['integrations'] {
+export function integrationsOf({ receivers }: AlertmanagerModel, { receiver }: Route): Receiver['integrations'] {
   return receivers.find(({ name }) => name === receiver)?.integrations ?? []
 }
 
 /** Returns all routes that an alert takes, and the subset of them that actually send a notification. */
-export function waysOf(
-  model: Model,
+export function matchingRoutes(
+  model: AlertmanagerModel,
   labels: Labels,
 ): { readonly all: readonly Route[]; readonly notifying: readonly Route[] } {
-  const all = resolve(model.route, labels)
+  const all = matchRoutes(model.route, labels)
   return { all, notifying: all.filter((route) => integrationsOf(model, route).some(({ isDeaf }) => !isDeaf)) }
 }
 
 /** Returns the entry that sets a route's receiver, either in the route itself or in its nearest ancestor. */
-export function receiverEntry(route: Route, root: Entry): Entry {
+export function receiverEntry(route: Route, root: YamlEntry): YamlEntry {
   const keys = route.entry.path
   for (let length = keys.length; length >= 1; length -= 1) {
-    const above = keys.slice(0, length).reduce<Entry>((entry, key) => step(entry, key), root)
+    const above = keys.slice(0, length).reduce<YamlEntry>((entry, key) => childEntry(entry, key), root)
     const receiver = above.get('receiver')
     if (receiver.text() !== undefined) return receiver
   }
   return route.entry
 }
 
-function step(entry: Entry, key: string | number): Entry {
-  return typeof key === 'string' ? entry.get(key) : (entry.items()[key] ?? new Entry(undefined, [...entry.path, key]))
+function childEntry(entry: YamlEntry, key: string | number): YamlEntry {
+  return typeof key === 'string'
+    ? entry.get(key)
+    : (entry.items()[key] ?? new YamlEntry(undefined, [...entry.path, key]))
 }
 
 type Inhibition = {
-  readonly entry: Entry
+  readonly entry: YamlEntry
   readonly source: readonly Matcher[]
   readonly target: readonly Matcher[]
   readonly equal: readonly string[]
 }
 
-function inhibitionsOf(root: Entry, notes: Notes): readonly Inhibition[] {
+function inhibitionsOf(root: YamlEntry, notes: FindingCollector): readonly Inhibition[] {
   return root
     .get('inhibit_rules')
     .items()
     .filter(({ isMap }) => isMap)
     .map((entry) => ({
       entry,
-      source: side(entry, 'source', notes),
-      target: side(entry, 'target', notes),
+      source: inhibitMatchers(entry, 'source', notes),
+      target: inhibitMatchers(entry, 'target', notes),
       equal: entry.get('equal').texts(),
     }))
 }
 
-function side(entry: Entry, which: 'source' | 'target', notes: Notes): readonly Matcher[] {
+function inhibitMatchers(entry: YamlEntry, which: 'source' | 'target', notes: FindingCollector): readonly Matcher[] {
   return [
-    ...pairs(entry.get(`${which}_match`), '=', notes),
-    ...pairs(entry.get(`${which}_match_re`), '=~', notes),
+    ...parseLegacyMatchers(entry.get(`${which}_match`), '=', notes),
+    ...parseLegacyMatchers(entry.get(`${which}_match_re`), '=~', notes),
     ...matchersOf(entry.get(`${which}_matchers`), notes),
   ]
 }

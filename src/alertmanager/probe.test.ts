@@ -2,7 +2,7 @@ import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, describe, expect, it } from 'vitest'
 import { closedPort } from '../../test/sockets/listeners.ts'
-import { Entry } from './entry.ts'
+import { YamlEntry } from './entry.ts'
 import { probeWebhooks } from './probe.ts'
 import { receiversOf, webhooksOf } from './receivers.ts'
 
@@ -31,7 +31,7 @@ async function serve(answer: (method: string) => { status: number; location?: st
 }
 
 function probe(...configs: unknown[]) {
-  const root = new Entry({ receivers: [{ name: 'r', webhook_configs: configs }] })
+  const root = new YamlEntry({ receivers: [{ name: 'r', webhook_configs: configs }] })
   return probeWebhooks(webhooksOf(receiversOf(root), root), never)
 }
 

@@ -1,57 +1,57 @@
-import type { Entry } from './entry.ts'
+import type { YamlEntry } from './entry.ts'
 import { finding } from './finding.ts'
-import type { Notes } from './grammar/notes.ts'
+import type { FindingCollector } from './grammar/notes.ts'
 import { matcher, parseMatchers } from './matcher.ts'
 import type { Matcher, Operator } from './matcher-types.ts'
 
 /** Replaces an invalid matcher. It never matches, so that its route is not mistaken for a catch-all. */
-const NEVER: Matcher = { name: '', operator: '=', value: '' }
+const NEVER_MATCHES: Matcher = { name: '', operator: '=', value: '' }
 
 /** Parses a list of matchers and reports the invalid ones. */
-export function matchersOf(list: Entry, notes: Notes): Matcher[] {
+export function matchersOf(list: YamlEntry, notes: FindingCollector): Matcher[] {
   if (list.given && list.value !== null && !Array.isArray(list.value)) {
-    invalid(list, 'a list is expected', notes)
-    return [NEVER]
+    reportInvalidMatcher(list, 'a list is expected', notes)
+    return [NEVER_MATCHES]
   }
   return list.items().flatMap((entry) => {
     // Alertmanager reads null as an empty string, which contains no matchers.
     const text = entry.value === null ? '' : entry.text()
     const parsed = text === undefined ? { ok: false as const, sentence: 'this is not text' } : parseMatchers(text)
     if (!parsed.ok) {
-      invalid(entry, parsed.sentence, notes)
-      return [NEVER]
+      reportInvalidMatcher(entry, parsed.sentence, notes)
+      return [NEVER_MATCHES]
     }
     if (parsed.since !== undefined) notes.need(entry, parsed.since)
-    for (const found of parsed.matchers) understood(entry, found, notes)
+    for (const found of parsed.matchers) warnIfUntranslatable(entry, found, notes)
     return parsed.matchers
   })
 }
 
 /** Parses the legacy `match` and `match_re` settings, which map label names to values. */
-export function pairs(entry: Entry, operator: Operator, notes: Notes): Matcher[] {
+export function parseLegacyMatchers(entry: YamlEntry, operator: Operator, notes: FindingCollector): Matcher[] {
   return entry.fields().map(([name, value]) => {
     const isMissing = operator === '=~' && value.value === null
     const made = isMissing
       ? { ok: false as const, sentence: 'its regular expression is missing' }
       : matcher(name, operator, value.text() ?? '')
     if (!made.ok) {
-      invalid(value, made.sentence, notes)
-      return NEVER
+      reportInvalidMatcher(value, made.sentence, notes)
+      return NEVER_MATCHES
     }
     if (made.since !== undefined) notes.need(value, made.since)
-    understood(value, made.matcher, notes)
+    warnIfUntranslatable(value, made.matcher, notes)
     return made.matcher
   })
 }
 
-function invalid(entry: Entry, sentence: string, notes: Notes): void {
+function reportInvalidMatcher(entry: YamlEntry, sentence: string, notes: FindingCollector): void {
   const remedy = sentence.includes('regular expression')
     ? 'Use only Go syntax. To exclude values, use a negative matcher such as alertname!~"...".'
     : 'Write it as severity="critical" or alertname=~"Host.*", in single quotes where YAML needs them.'
   notes.refuse(entry, 'matcher-invalid', `A matcher cannot be read: ${sentence}.`, remedy)
 }
 
-function understood(entry: Entry, { test, name }: Matcher, notes: Notes): void {
+function warnIfUntranslatable(entry: YamlEntry, { test, name }: Matcher, notes: FindingCollector): void {
   if (test !== undefined) return
   notes.findings.push(
     finding('warning', 'matcher-not-understood', entry, {

@@ -1,10 +1,10 @@
-import { deafAddress } from './address.ts'
-import { Entry } from './entry.ts'
+import { findIncompatibleService } from './address.ts'
+import { YamlEntry } from './entry.ts'
 
 export type Integration = {
   /** The type of integration, such as `webhook`, `email` or `slack`. */
   readonly kind: string
-  readonly entry: Entry
+  readonly entry: YamlEntry
   /** Whether this is a webhook whose URL is known to reject Alertmanager notifications. */
   readonly isDeaf: boolean
 }
@@ -12,21 +12,21 @@ export type Integration = {
 export type Receiver = {
   /** The name of the receiver, or an empty string if it has none. */
   readonly name: string
-  readonly entry: Entry
+  readonly entry: YamlEntry
   readonly integrations: readonly Integration[]
 }
 
 export type Webhook = {
   readonly receiver: Receiver
-  readonly entry: Entry
+  readonly entry: YamlEntry
   /** The webhook URL. It is undefined if the URL is kept in a file. */
   readonly url?: string
   /** The webhook's own `http_config`, or the global one if it has none. */
-  readonly httpConfig: Entry
+  readonly httpConfig: YamlEntry
 }
 
 /** Returns the receivers of a file. Every item of a list named `..._configs` counts as an integration. */
-export function receiversOf(root: Entry): readonly Receiver[] {
+export function receiversOf(root: YamlEntry): readonly Receiver[] {
   return root
     .get('receivers')
     .items()
@@ -40,11 +40,11 @@ export function receiversOf(root: Entry): readonly Receiver[] {
     }))
 }
 
-function isDeaf(kind: string, entry: Entry): boolean {
-  return kind === 'webhook' && deafAddress(entry.get('url').text() ?? '') !== undefined
+function isDeaf(kind: string, entry: YamlEntry): boolean {
+  return kind === 'webhook' && findIncompatibleService(entry.get('url').text() ?? '') !== undefined
 }
 
-export function webhooksOf(receivers: readonly Receiver[], root: Entry): readonly Webhook[] {
+export function webhooksOf(receivers: readonly Receiver[], root: YamlEntry): readonly Webhook[] {
   const everywhere = root.get('global').get('http_config')
   return receivers.flatMap((receiver) =>
     receiver.integrations
@@ -58,7 +58,7 @@ export function webhooksOf(receivers: readonly Receiver[], root: Entry): readonl
 }
 
 /** Returns the webhook's `url` entry, or the webhook's own entry if it has no `url`. */
-export function addressEntry({ entry }: Webhook): Entry {
+export function addressEntry({ entry }: Webhook): YamlEntry {
   const url = entry.get('url')
-  return url.given ? url : new Entry(entry.value, entry.path)
+  return url.given ? url : new YamlEntry(entry.value, entry.path)
 }

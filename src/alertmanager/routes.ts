@@ -1,12 +1,12 @@
 import { parseDuration } from './duration.ts'
-import type { Entry } from './entry.ts'
-import type { Notes } from './grammar/notes.ts'
+import type { YamlEntry } from './entry.ts'
+import type { FindingCollector } from './grammar/notes.ts'
 import { allMatch } from './matcher.ts'
 import type { Labels, Matcher } from './matcher-types.ts'
-import { matchersOf, pairs } from './read-matchers.ts'
+import { matchersOf, parseLegacyMatchers } from './read-matchers.ts'
 
 export type Route = {
-  readonly entry: Entry
+  readonly entry: YamlEntry
   /** The effective receiver, which may be inherited. It is empty if no receiver is set. */
   readonly receiver: string
   readonly matchers: readonly Matcher[]
@@ -25,7 +25,7 @@ type Inherited = Pick<Route, 'receiver' | 'groupIntervalMs' | 'repeatIntervalMs'
 const DEFAULTS: Inherited = { receiver: '', groupIntervalMs: 300_000, repeatIntervalMs: 14_400_000 }
 
 /** Builds the routing tree like `dispatch.NewRoute`. Invalid parts are reported and left out. */
-export function routesOf(entry: Entry, notes: Notes, above: Inherited = DEFAULTS): Route {
+export function routesOf(entry: YamlEntry, notes: FindingCollector, above: Inherited = DEFAULTS): Route {
   const groupIntervalMs = interval(entry.get('group_interval'), above.groupIntervalMs)
   const repeatIntervalMs = interval(entry.get('repeat_interval'), above.repeatIntervalMs)
   const inherited = { receiver: entry.get('receiver').text() || above.receiver, groupIntervalMs, repeatIntervalMs }
@@ -33,8 +33,8 @@ export function routesOf(entry: Entry, notes: Notes, above: Inherited = DEFAULTS
     entry,
     ...inherited,
     matchers: [
-      ...pairs(entry.get('match'), '=', notes),
-      ...pairs(entry.get('match_re'), '=~', notes),
+      ...parseLegacyMatchers(entry.get('match'), '=', notes),
+      ...parseLegacyMatchers(entry.get('match_re'), '=~', notes),
       ...matchersOf(entry.get('matchers'), notes),
     ],
     goOn: entry.get('continue').flag() === true,
@@ -51,19 +51,19 @@ export function routesOf(entry: Entry, notes: Notes, above: Inherited = DEFAULTS
  * Returns the routes that match an alert, like `dispatch.Route.Match`. The result is empty only if the root has
  * matchers.
  */
-export function resolve(route: Route, labels: Labels): readonly Route[] {
+export function matchRoutes(route: Route, labels: Labels): readonly Route[] {
   if (!allMatch(route.matchers, labels)) return []
   const found: Route[] = []
   for (const child of route.routes) {
-    const below = resolve(child, labels)
+    const below = matchRoutes(child, labels)
     found.push(...below)
     if (below.length > 0 && !child.goOn) break
   }
   return found.length > 0 ? found : [route]
 }
 
-export function everyRoute(route: Route): readonly Route[] {
-  return [route, ...route.routes.flatMap(everyRoute)]
+export function flattenRoutes(route: Route): readonly Route[] {
+  return [route, ...route.routes.flatMap(flattenRoutes)]
 }
 
 /**
@@ -75,7 +75,7 @@ export function periodMs({ groupIntervalMs, repeatIntervalMs }: Route): number {
 }
 
 /** Parses an interval and falls back to the inherited one. The grammar check reports invalid durations. */
-function interval(entry: Entry, inheritedMs: number): number {
+function interval(entry: YamlEntry, inheritedMs: number): number {
   const ms = parseDuration(entry.text() ?? '') ?? 0
   return ms > 0 ? ms : inheritedMs
 }

@@ -71,7 +71,7 @@ export const replayRequest = z
     message: 'give either IDs or a channel, not both',
   })
 
-const texts = z.record(z.string(), z.string())
+const stringMap = z.record(z.string(), z.string())
 const TIMELINE_KINDS = [
   'fired',
   'changed',
@@ -95,8 +95,8 @@ export const alert = z.object({
   summary: z.string().describe('a one-line summary'),
   source: z.enum(ALERT_SOURCES).describe('the origin of the alert; `own` is the watchdog itself'),
   fingerprint: z.string().describe('the hash of the labels, computed as in Prometheus'),
-  labels: texts,
-  annotations: texts,
+  labels: stringMap,
+  annotations: stringMap,
   link: z.string().optional().describe('the URL of a page with more information'),
   started: past,
   ended: past.optional(),
@@ -146,7 +146,7 @@ export type AlertReport = z.infer<typeof alertReport>
 export const acknowledgement = z.strictObject({ by, comment })
 
 /** The response to a request that changes an alert, a silence or a delivery. */
-export const alertAnswer = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
+export const alertChangeResponse = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
 
 export const silence = z.object({
   id: z.int(),
@@ -171,9 +171,11 @@ export const silenceRequest = z.strictObject({
   comment,
 })
 
-export const silenceAnswer = alertAnswer.extend({ id: z.int().optional().describe('the ID of the new silence') })
+export const silenceResponse = alertChangeResponse.extend({
+  id: z.int().optional().describe('the ID of the new silence'),
+})
 
-export const silenceEnd = z.strictObject({ by })
+export const endSilenceRequest = z.strictObject({ by })
 
 const counts = z.record(z.string(), z.int())
 
@@ -260,16 +262,16 @@ export const alertingBrief = z.object({
 })
 export type AlertingBrief = z.infer<typeof alertingBrief>
 
-export const proved = z.object({
+export const selfCheck = z.object({
   healthy: z.boolean(),
   reasons: z.array(z.string()).describe('the reasons why the watchdog is not healthy'),
 })
 
-export const legsRequest = z.strictObject({
+export const channelTestRequest = z.strictObject({
   channel: line(255).optional().describe('the channel to test; the default is all channels'),
 })
 
-export const legsAnswer = z.object({
+export const channelTestResponse = z.object({
   ok: z.boolean().describe('whether every channel worked'),
   legs: z.array(drillLeg),
 })
@@ -313,7 +315,7 @@ export const ALERT_ROUTES = {
     on: 'socket',
     says: 'Acknowledges an alert, which stops reminders and escalation.',
     body: acknowledgement,
-    answer: alertAnswer,
+    answer: alertChangeResponse,
     noWith: 409,
   },
   silence: {
@@ -322,7 +324,7 @@ export const ALERT_ROUTES = {
     on: 'socket',
     says: 'Mutes matching alerts for a while; they are still recorded.',
     body: silenceRequest,
-    answer: silenceAnswer,
+    answer: silenceResponse,
     noWith: 409,
   },
   endSilence: {
@@ -330,8 +332,8 @@ export const ALERT_ROUTES = {
     path: '/api/v1/silences/:id/end',
     on: 'socket',
     says: 'Ends a silence now; alerts that are still firing are sent.',
-    body: silenceEnd,
-    answer: alertAnswer,
+    body: endSilenceRequest,
+    answer: alertChangeResponse,
     noWith: 409,
   },
   replay: {
@@ -340,7 +342,7 @@ export const ALERT_ROUTES = {
     on: 'socket',
     says: 'Puts dead letters back into the queue.',
     body: replayRequest,
-    answer: alertAnswer,
+    answer: alertChangeResponse,
     noWith: 409,
   },
   testChannels: {
@@ -348,15 +350,15 @@ export const ALERT_ROUTES = {
     path: '/api/v1/alerting/test',
     on: 'socket',
     says: 'Sends a test message through one channel or all, and waits for the results.',
-    body: legsRequest,
-    answer: legsAnswer,
+    body: channelTestRequest,
+    answer: channelTestResponse,
   },
   drill: {
     method: 'POST',
     path: '/api/v1/alerting/drill',
     on: 'socket',
     says: 'Sends a test alert along one delivery path or all, and checks that it arrives.',
-    body: legsRequest,
+    body: channelTestRequest,
     answer: drill,
   },
 } as const satisfies Record<string, Route>

@@ -13,16 +13,20 @@ export const finding = z.object({
 })
 export type AuditFinding = z.infer<typeof finding>
 
-const auditAnswer = z.object({ findings: z.array(finding).describe('most severe first') })
+const auditResponse = z.object({ findings: z.array(finding).describe('most severe first') })
 
 const DAY_MS = 86_400_000
 
-const inCluster = z.string().min(1).optional().describe('required if several clusters have a node with this name')
+const clusterParameter = z
+  .string()
+  .min(1)
+  .optional()
+  .describe('required if several clusters have a node with this name')
 
-export const nodeWatchdogQuery = z.strictObject({ cluster: inCluster })
+export const nodeWatchdogQuery = z.strictObject({ cluster: clusterParameter })
 
 export const disarmRequest = z.strictObject({
-  cluster: inCluster,
+  cluster: clusterParameter,
   by: z.string().min(1).max(200),
   reason: z.string().max(500).optional(),
   forMs: z
@@ -35,9 +39,9 @@ export const disarmRequest = z.strictObject({
   acceptsQuorumLoss: z.boolean().default(false),
 })
 
-export const armRequest = z.strictObject({ cluster: inCluster, by: z.string().min(1).max(200) })
+export const armRequest = z.strictObject({ cluster: clusterParameter, by: z.string().min(1).max(200) })
 
-const nodeWatchdogAnswer = z.object({
+const nodeWatchdogResponse = z.object({
   ok: z.boolean(),
   code: z.string().describe('a stable code, listed in docs/audit.md'),
   sentence: z.string(),
@@ -59,7 +63,7 @@ export const nodeWatchdogWork = z.object({
   working: z.boolean().describe('whether the request is still in progress'),
   steps: z.array(z.object({ id: z.int(), at: past, sentence: z.string() })).describe('oldest first'),
 })
-export type NodeWatchdogWorkAnswer = z.infer<typeof nodeWatchdogWork>
+export type NodeWatchdogWorkResponse = z.infer<typeof nodeWatchdogWork>
 
 const state = z.enum(['active', 'closed', 'unknown'])
 
@@ -103,7 +107,7 @@ const nodeWatchdogStatus = nodeWatchdogWork.extend({
   trouble: z.array(z.string()).describe('the checks that could not be made, with the reasons'),
   findings: z.array(finding),
 })
-export type NodeWatchdogStatusAnswer = z.infer<typeof nodeWatchdogStatus>
+export type NodeWatchdogStatusResponse = z.infer<typeof nodeWatchdogStatus>
 
 /**
  * The routes for the audit and for node watchdogs. They reveal weak points of the site, so they are not part of the
@@ -115,7 +119,7 @@ export const AUDIT_ROUTES = {
     path: '/api/v1/audit',
     on: 'socket',
     says: 'Checks what could reset a node, what the next failure would cost, and what alerting depends on. Takes a few seconds.',
-    answer: auditAnswer,
+    answer: auditResponse,
   },
   nodeWatchdog: {
     method: 'GET',
@@ -139,7 +143,7 @@ export const AUDIT_ROUTES = {
     on: 'socket',
     says: 'Disarms HA in the node’s cluster temporarily, or the node’s watchdog permanently. Responds once that has started or was refused.',
     body: disarmRequest,
-    answer: nodeWatchdogAnswer,
+    answer: nodeWatchdogResponse,
     noWith: 409,
   },
   armNodeWatchdog: {
@@ -148,7 +152,7 @@ export const AUDIT_ROUTES = {
     on: 'socket',
     says: 'Re-arms the watchdog of a node. Responds once that has started.',
     body: armRequest,
-    answer: nodeWatchdogAnswer,
+    answer: nodeWatchdogResponse,
     noWith: 409,
   },
 } as const satisfies Record<string, Route>

@@ -167,14 +167,14 @@ export const runningTask = z.object({
 })
 export type RunningTask = z.infer<typeof runningTask>
 
-export const unread = z.object({
+export const readFailure = z.object({
   node: z.string().describe('the node, or the API endpoint if it has never responded'),
   section: z.string().optional(),
   code: z.string().describe('a stable error code'),
   sentence: z.string(),
   lastReadAgeMs: z.number().optional().describe('the age of the last successful read; missing if there was none'),
 })
-export type Unread = z.infer<typeof unread>
+export type ClusterReadFailure = z.infer<typeof readFailure>
 
 export const cluster = z.object({
   name: z.string().describe('the name of the cluster in the configuration'),
@@ -193,7 +193,7 @@ export const cluster = z.object({
   replication: z.array(replicationJob),
   tasks: z.array(runningTask).describe('the running tasks'),
   ceph: z.object({ health: z.string(), checks: z.array(z.string()) }).optional(),
-  notRead: z.array(unread).describe('the data that could not be read'),
+  notRead: z.array(readFailure).describe('the data that could not be read'),
   troubles: z.array(trouble).optional().describe('the problems of the cluster, most severe first'),
 })
 export type Cluster = z.infer<typeof cluster>

@@ -1,36 +1,36 @@
 import { isRecord } from '../core/json.ts'
 
 /** Maps the path of each renamed field to its former name. In a path, `[]` stands for every item of a list. */
-type Renamed = Readonly<Record<string, string>>
+type FormerNames = Readonly<Record<string, string>>
 
-const OF_OPERATION = { operation: 'intent' }
-const OF_POWER = { operations: 'plans', requests: 'claims' }
-const IN_EVENTS = { 'events[].operation': 'intent' }
+const OPERATION_FIELDS = { operation: 'intent' }
+const POWER_FIELDS = { operations: 'plans', requests: 'claims' }
+const EVENT_LIST_FIELDS = { 'events[].operation': 'intent' }
 
 /**
  * The JSON fields that were released under another name. The key is the route that returns them, or the command that
  * prints them without a running watchdog. Schemas, views and screens use only the current names.
  */
-export const FORMER_FIELDS: Readonly<Record<string, Renamed>> = {
+export const FORMER_FIELDS: Readonly<Record<string, FormerNames>> = {
   status: {
-    ...OF_POWER,
-    ...IN_EVENTS,
+    ...POWER_FIELDS,
+    ...EVENT_LIST_FIELDS,
     brokenProbes: 'brokenChannels',
     'hosts[].probes': 'channels',
     'references[].probes': 'channels',
     'health.proved.healthy': 'well',
   },
-  host: { ...OF_POWER, 'host.probes': 'channels' },
+  host: { ...POWER_FIELDS, 'host.probes': 'channels' },
   health: { 'proved.healthy': 'well' },
-  events: IN_EVENTS,
-  stream: OF_OPERATION,
-  orders: OF_OPERATION,
+  events: EVENT_LIST_FIELDS,
+  stream: OPERATION_FIELDS,
+  orders: OPERATION_FIELDS,
   alerts: { 'alerts[].notified': 'told' },
   alert: { 'alert.notified': 'told', inhibits: 'folded' },
   nodeWatchdog: { request: 'wish' },
   nodeWatchdogWork: { request: 'wish' },
   ups: { 'outage.stage': 'phase', 'ended[].stage': 'phase' },
-  'plan --json': { events: 'tells', ...IN_EVENTS },
+  'plan --json': { events: 'tells', ...EVENT_LIST_FIELDS },
   'alertmanager check --json': {
     'routes.deadMan[].notifies': 'tellsSomebody',
     'routes.critical[].notifies': 'tellsSomebody',
@@ -43,16 +43,16 @@ export const FORMER_FIELDS: Readonly<Record<string, Renamed>> = {
  */
 export function withBothNames<Value>(source: string, value: Value): Value {
   return Object.entries(FORMER_FIELDS[source] ?? {}).reduce(
-    (result, [path, former]) => fill(result, path.replaceAll('[]', '').split('.'), former) as Value,
+    (result, [path, former]) => copyToBothNames(result, path.replaceAll('[]', '').split('.'), former) as Value,
     value,
   )
 }
 
-function fill(value: unknown, path: readonly string[], former: string): unknown {
-  if (Array.isArray(value)) return value.map((item) => fill(item, path, former))
+function copyToBothNames(value: unknown, path: readonly string[], former: string): unknown {
+  if (Array.isArray(value)) return value.map((item) => copyToBothNames(item, path, former))
   if (!isRecord(value)) return value
   const [name = '', ...rest] = path
-  if (rest.length > 0) return name in value ? { ...value, [name]: fill(value[name], rest, former) } : value
+  if (rest.length > 0) return name in value ? { ...value, [name]: copyToBothNames(value[name], rest, former) } : value
   const field = value[name] ?? value[former]
   return field === undefined ? value : { ...value, [name]: field, [former]: field }
 }

@@ -2,13 +2,13 @@ import { z } from 'zod'
 import { GUEST_SYSTEMS, WATCHDOG_ACTIONS, WATCHDOG_VERDICTS } from '../core/state/features/guests.ts'
 import type { Route } from './route.ts'
 
-const word = z.string().min(1).max(200)
+const shortString = z.string().min(1).max(200)
 
-const named = z.strictObject({
-  guest: word.describe('the guest’s name, its number, or an ID such as qemu/100'),
-  cluster: word.optional().describe('required if the guest matches in several clusters'),
+const guestSelector = z.strictObject({
+  guest: shortString.describe('the guest’s name, its number, or an ID such as qemu/100'),
+  cluster: shortString.optional().describe('required if the guest matches in several clusters'),
 })
-const order = named.extend({ by: word })
+const order = guestSelector.extend({ by: shortString })
 
 const action = z.enum(WATCHDOG_ACTIONS)
 const device = z.object({ model: z.string(), action }).optional()
@@ -38,7 +38,7 @@ const status = z.object({
   resets: z.object({ watchdog: z.number(), probable: z.number(), recovery: z.number() }),
   untestable: z.string().optional().describe('why a test would be refused now'),
 })
-export type GuestWatchdogAnswer = z.infer<typeof status>
+export type GuestWatchdogResponse = z.infer<typeof status>
 
 const test = z.object({ state: z.enum(['running', 'passed', 'failed']), sentence: z.string() })
 
@@ -48,7 +48,7 @@ export const GUEST_WATCHDOG_ROUTES = {
     path: '/api/v1/guest-watchdog',
     on: 'socket',
     says: 'The watchdog of one VM, inspected now. Takes a few seconds.',
-    query: named,
+    query: guestSelector,
     answer: status,
   },
   enableGuestWatchdog: {
@@ -75,7 +75,7 @@ export const GUEST_WATCHDOG_ROUTES = {
     path: '/api/v1/guest-watchdog/test',
     on: 'socket',
     says: 'Crashes the kernel of a VM to test its watchdog. Responds once the test has started.',
-    body: order.extend({ confirm: word.describe('the name of the VM') }),
+    body: order.extend({ confirm: shortString.describe('the name of the VM') }),
     answer: test,
   },
   guestWatchdogTest: {
@@ -83,7 +83,7 @@ export const GUEST_WATCHDOG_ROUTES = {
     path: '/api/v1/guest-watchdog/last-test',
     on: 'socket',
     says: 'The progress or result of the last test of a VM’s watchdog.',
-    query: named,
+    query: guestSelector,
     answer: test,
   },
 } as const satisfies Record<string, Route>

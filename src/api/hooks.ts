@@ -1,6 +1,6 @@
 import { z } from 'zod'
 
-const texts = z.record(z.string().min(1), z.string({ error: 'a string is expected' }))
+const stringMap = z.record(z.string().min(1), z.string({ error: 'a string is expected' }))
 const link = z.url({ protocol: /^https?$/, error: 'an http or https URL is expected' }).max(2048)
 const instant = z.iso
   .datetime({ offset: true, error: 'a time such as 2025-03-01T12:00:00Z is expected' })
@@ -13,14 +13,14 @@ export const genericAlert = z
       .default('notice')
       .describe('a `notice` is sent once; `firing` lasts until the same alert is posted as `resolved`'),
     title: z.string().min(1).max(255).optional().describe('the name of the alert, unless `labels` has an `alertname`'),
-    labels: texts.optional().describe('string labels that identify the alert and determine its routing'),
+    labels: stringMap.optional().describe('string labels that identify the alert and determine its routing'),
     severity: z
       .string()
       .optional()
       .describe('`info`, `warning`, `critical`, `emergency`, or a common synonym. Default: `warning`'),
     summary: z.string().optional().describe('a one-line summary. Default: the title'),
     description: z.string().optional(),
-    annotations: texts.optional().describe('additional strings that are stored with the alert'),
+    annotations: stringMap.optional().describe('additional strings that are stored with the alert'),
     runbookUrl: link.optional(),
     link: link.optional().describe('the URL of a page with more information'),
     startsAt: instant.optional().describe('Default: now'),
@@ -37,7 +37,7 @@ export const genericAlert = z
 export type GenericAlert = z.output<typeof genericAlert>
 
 /** The response of an alert hook. It is sent after the alerts have been written to disk. */
-export const hookAnswer = z.object({
+export const hookResponse = z.object({
   accepted: z.int().describe('the number of alerts that were stored'),
   rejected: z.int().describe('the number of alerts that could not be parsed and were forwarded as text'),
   reasons: z.array(z.string()).describe('the problems found, including those in accepted alerts'),
@@ -50,21 +50,21 @@ export const heartbeatBody = z.object({
   sender: z.string().max(255).optional().describe('the display name of the sender'),
 })
 
-export const heartbeatAnswer = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
+export const heartbeatResponse = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
 
 export const MAX_RELAY_KEYS = 1000
 
-export const relayQuestion = z.object({
+export const relayRequest = z.object({
   keys: z.array(z.string().min(1).max(512)).max(MAX_RELAY_KEYS).describe('the keys of the events to look up'),
 })
 
-export const relayAnswer = z.object({
+export const relayResponse = z.object({
   states: z
     .record(z.string(), z.enum(['delivered', 'held', 'unknown']))
     .describe('for each key, whether the event was delivered to a channel, is queued here, or is unknown'),
 })
 
-export type Hook = {
+export type HookRoute = {
   readonly method: string
   readonly path: string
   readonly says: string
@@ -78,33 +78,33 @@ export const HOOKS = {
     method: 'POST',
     path: '/hooks/alertmanager',
     says: 'Receives Alertmanager webhooks (version 4). Each alert is validated separately, and unknown fields are kept.',
-    answer: hookAnswer,
+    answer: hookResponse,
   },
   proxmox: {
     method: 'POST',
     path: '/hooks/proxmox',
     says: 'Receives Proxmox notifications that use the template in docs/hooks.md.',
-    answer: hookAnswer,
+    answer: hookResponse,
   },
   generic: {
     method: 'POST',
     path: '/hooks/generic',
     says: 'Receives one alert from a script or program, in the watchdog’s own format. The response lists invalid fields, but the alert is still accepted if it has a name.',
     body: genericAlert,
-    answer: hookAnswer,
+    answer: hookResponse,
   },
   heartbeats: {
     method: 'POST or GET',
     path: '/heartbeats/:name',
     says: 'Receives a heartbeat from the sender with this name. The body is optional, and an invalid body still counts as a heartbeat.',
     body: heartbeatBody,
-    answer: heartbeatAnswer,
+    answer: heartbeatResponse,
   },
   relay: {
     method: 'POST',
     path: '/relay/states',
     says: 'Returns the delivery state of events to the other relay. It requires the token that both relays share.',
-    body: relayQuestion,
-    answer: relayAnswer,
+    body: relayRequest,
+    answer: relayResponse,
   },
-} as const satisfies Record<string, Hook>
+} as const satisfies Record<string, HookRoute>

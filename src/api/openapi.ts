@@ -6,7 +6,7 @@ import * as clusters from './cluster.ts'
 import { API_ERRORS, apiError } from './errors.ts'
 import { event } from './events.ts'
 import { FORMER_FIELDS } from './former-names.ts'
-import { HOOKS, type Hook, hookAnswer } from './hooks.ts'
+import { HOOKS, type HookRoute, hookResponse } from './hooks.ts'
 import * as power from './power.ts'
 import { reboot } from './reboots.ts'
 import type { Route } from './route.ts'
@@ -18,7 +18,7 @@ import { future, past } from './values.ts'
 type Schema = z.core.JSONSchema.JSONSchema
 
 /** The schemas that have a name under `components`. All others are written out where they are used. */
-const NAMED: Readonly<Record<string, z.ZodType>> = {
+const COMPONENT_SCHEMAS: Readonly<Record<string, z.ZodType>> = {
   Host: host,
   Probe: probe,
   Refusal: refusal,
@@ -30,7 +30,7 @@ const NAMED: Readonly<Record<string, z.ZodType>> = {
   PowerRequest: power.request,
   Event: event,
   Health: health,
-  HookAnswer: hookAnswer,
+  HookAnswer: hookResponse,
   Alert: alerts.alert,
   Delivery: alerts.delivery,
   Silence: alerts.silence,
@@ -46,7 +46,7 @@ const NAMED: Readonly<Record<string, z.ZodType>> = {
   ClusterStorage: clusters.clusterStorage,
   ReplicationJob: clusters.replicationJob,
   RunningTask: clusters.runningTask,
-  Unread: clusters.unread,
+  Unread: clusters.readFailure,
   GuestsBrief: clusters.guestsBrief,
   Guest: clusters.guest,
   HistoryLine: clusters.historyLine,
@@ -80,10 +80,10 @@ const SECURITY_SCHEMES = {
 /** Returns the OpenAPI 3.1 document of the HTTP API, generated from the route tables and their schemas. */
 export function openApiDocument() {
   const routes = Object.entries<Route>({ ...ROUTES, ...SESSION_ROUTES })
-  const hooks = Object.entries<Hook>(HOOKS)
-  const { components, ofAnswer } = answerSchemas([...routes, ...hooks].map(([, { answer }]) => answer))
+  const hooks = Object.entries<HookRoute>(HOOKS)
+  const { components, ofAnswer } = responseSchemas([...routes, ...hooks].map(([, { answer }]) => answer))
   const paths: Record<string, Record<string, object>> = {}
-  const add = (method: string, path: string, operation: Operation) => {
+  const add = (method: string, path: string, operation: OpenApiOperation) => {
     const { query, body, isBodyOptional, responses, ...rest } = operation
     const parameters = parametersOf(path, query)
     const template = path.replace(/:(\w+)/g, '{$1}')
@@ -123,7 +123,7 @@ export function openApiDocument() {
   }
 }
 
-type Operation = {
+type OpenApiOperation = {
   readonly operationId: string
   readonly description: string
   readonly security?: readonly object[]
@@ -133,14 +133,16 @@ type Operation = {
   readonly responses: object
 }
 
-const named = (name: string) => ({ $ref: `#/components/schemas/${name}` })
+const schemaRef = (name: string) => ({ $ref: `#/components/schemas/${name}` })
 const json = (schema: object) => ({ 'application/json': { schema } })
 
 const METRICS = { 200: { description: 'Metrics in the text format of Prometheus.', content: { 'text/plain': {} } } }
 const REDIRECT = { 302: { description: 'The browser is redirected.' } }
 
-function healthCheck(operationId: string, healthy: string): Operation {
-  const content = json({ anyOf: [named('Health'), inputSchema(z.object({ live: z.boolean(), ready: z.boolean() }))] })
+function healthCheck(operationId: string, healthy: string): OpenApiOperation {
+  const content = json({
+    anyOf: [schemaRef('Health'), inputSchema(z.object({ live: z.boolean(), ready: z.boolean() }))],
+  })
   const access = 'If `http.read` is `login`, a caller without a login gets only `live` and `ready`.'
   return {
     operationId,
@@ -150,7 +152,7 @@ function healthCheck(operationId: string, healthy: string): Operation {
 }
 
 /** The GET routes that are not in a route table, because other programs define their format. */
-const OTHER_ROUTES: Readonly<Record<string, Operation>> = {
+const OTHER_ROUTES: Readonly<Record<string, OpenApiOperation>> = {
   '/metrics': {
     operationId: 'metrics',
     description: 'Metrics for Prometheus. See docs/metrics.md.',
@@ -189,7 +191,7 @@ const ACCESS = {
   operator: 'On the port: operators only.',
 }
 
-function routeOperation(name: string, route: Route, schema: Schema): Operation {
+function routeOperation(name: string, route: Route, schema: Schema): OpenApiOperation {
   const { on, says, query, body, stream, noWith } = route
   const needs = on === 'socket' ? PORT_RULES[name as SocketRoute].needs : on
   // OpenAPI 3.1 cannot describe the items of a stream. `itemSchema` is the name that 3.2 gives them.
@@ -215,7 +217,7 @@ function formerNames(route: string): string {
 function errorResponse(): object {
   const rows = Object.entries(API_ERRORS).map(([code, [status, says]]) => `| \`${code}\` | ${status} | ${says} |`)
   const description = ['The call failed.', '', '| code | status | meaning |', '|---|---|---|', ...rows].join('\n')
-  return { description, content: json(named('Error')) }
+  return { description, content: json(schemaRef('Error')) }
 }
 
 function parametersOf(path: string, query: z.ZodType = z.object({})): object[] {
@@ -230,17 +232,17 @@ function parametersOf(path: string, query: z.ZodType = z.object({})): object[] {
 }
 
 function inputSchema(schema: z.ZodType): Schema {
-  return embedded(z.toJSONSchema(schema, { io: 'input', override: ({ jsonSchema }) => dropNoise(jsonSchema) }))
+  return withoutSchemaId(z.toJSONSchema(schema, { io: 'input', override: ({ jsonSchema }) => dropNoise(jsonSchema) }))
 }
 
 /** Converts all response schemas together, so that zod writes a reference wherever one contains a named schema. */
-function answerSchemas(answers: readonly z.ZodType[]) {
+function responseSchemas(answers: readonly z.ZodType[]) {
   const registry = z.registry<{ id: string }>()
-  for (const [id, schema] of Object.entries(NAMED)) registry.add(schema, { id })
+  for (const [id, schema] of Object.entries(COMPONENT_SCHEMAS)) registry.add(schema, { id })
   const contained = answers.map((answer) => z.array(answer))
   for (const [index, list] of contained.entries()) registry.add(list, { id: `${index}` })
   const { schemas } = z.toJSONSchema(registry, {
-    uri: (id) => named(id).$ref,
+    uri: (id) => schemaRef(id).$ref,
     override: ({ jsonSchema }) => {
       dropNoise(jsonSchema)
       // Responses may gain fields, and they carry former names.
@@ -248,13 +250,15 @@ function answerSchemas(answers: readonly z.ZodType[]) {
     },
   })
   return {
-    components: Object.fromEntries(Object.keys(NAMED).map((name) => [name, embedded(schemas[name] as Schema)])),
+    components: Object.fromEntries(
+      Object.keys(COMPONENT_SCHEMAS).map((name) => [name, withoutSchemaId(schemas[name] as Schema)]),
+    ),
     // As the item of a list, a response schema becomes a reference if it has a name, and is inlined otherwise.
     ofAnswer: (answer: z.ZodType) => schemas[answers.indexOf(answer)]?.items as Schema,
   }
 }
 
-function embedded({ $schema, $id, ...schema }: Schema): Schema {
+function withoutSchemaId({ $schema, $id, ...schema }: Schema): Schema {
   return schema
 }
 

@@ -1,10 +1,10 @@
 import type { Alert } from './alerts.ts'
 import type { Cluster } from './cluster.ts'
 import type { Event } from './events.ts'
-import type { PatchRunAnswer } from './patching.ts'
+import type { PatchRunResponse } from './patching.ts'
 import type { OrderRequest, Outlet } from './power.ts'
 import type { Host } from './status.ts'
-import type { UpdateRunAnswer } from './updates.ts'
+import type { UpdateRunResponse } from './updates.ts'
 import type { UpsUnit } from './ups.ts'
 
 /**
@@ -41,7 +41,7 @@ export type Tone = 'ok' | 'unknown' | 'warning' | 'critical'
 
 /** A sentence for display. If `due` is set, the page adds a countdown (see `withDue` in words/format.ts). */
 export type Sentence = { readonly sentence: string; readonly due?: Moment }
-export type Remark = { readonly tone: Tone; readonly sentence: string }
+export type StatusMessage = { readonly tone: Tone; readonly sentence: string }
 
 /** The parts of the overview that are sent in full whenever they change. */
 export type Sections = {
@@ -49,15 +49,15 @@ export type Sections = {
    * The state of the instances, or null if this one runs alone. `leaderUrl` is the page of the leader, if another
    * instance leads.
    */
-  readonly pair: { readonly instances: readonly Remark[]; readonly leaderUrl?: string } | null
+  readonly pair: { readonly instances: readonly StatusMessage[]; readonly leaderUrl?: string } | null
   /**
    * The summary at the top of the page. `doing` describes the watchdog's response, and `host` names the affected host.
    */
-  readonly headline: Remark & { readonly doing?: Sentence; readonly host?: string }
+  readonly headline: StatusMessage & { readonly doing?: Sentence; readonly host?: string }
   /** The problems other than the headline, with the most severe first. */
-  readonly troubles: readonly Remark[]
+  readonly troubles: readonly StatusMessage[]
   /** The reasons why notifications are not being delivered, if any. The page shows them above everything else. */
-  readonly undelivered: readonly Remark[]
+  readonly undelivered: readonly StatusMessage[]
   readonly mode: {
     readonly state: 'armed' | 'paused' | 'dry-run'
     readonly sentence: string
@@ -75,7 +75,7 @@ export type Sections = {
     readonly channels: readonly string[]
   }
   /** The power failure banner, which counts down to `next.due`. It is null if there is no power failure. */
-  readonly powerFailure: (Remark & { readonly since: Moment; readonly next?: Sentence }) | null
+  readonly powerFailure: (StatusMessage & { readonly since: Moment; readonly next?: Sentence }) | null
   /** The UPS status, or null if no UPS is configured. `plan` has one sentence for each stage. */
   readonly ups: { readonly units: readonly UnitRow[]; readonly plan: readonly string[] } | null
   /** The state of host updates, or null if they are not configured. `hosts` lists the hosts that can be updated. */
@@ -88,7 +88,7 @@ export type Sections = {
   } | null
   /** The latest guest patching run, or null until Ansible has reported one. */
   readonly patching: {
-    readonly state: PatchRunAnswer['state']
+    readonly state: PatchRunResponse['state']
     readonly started: Moment
     readonly sentences: readonly string[]
   } | null
@@ -118,7 +118,7 @@ export type Tables = {
 export type Overview = Sections & Tables
 
 /** The characters that encode the result of each round in `HostRow.answers`. */
-export const ANSWER = { all: '+', some: '~', none: '-', unknown: '?' } as const
+export const ROUND_SYMBOLS = { all: '+', some: '~', none: '-', unknown: '?' } as const
 export const BAR_ROUNDS = 30
 
 export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'maxCycles' | 'watchedOnly'> & {
@@ -143,7 +143,7 @@ export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'maxCycles'
   readonly node?: string
 }
 
-export type DeviceRow = Remark & {
+export type DeviceRow = StatusMessage & {
   /** The name of the device. */
   readonly id: string
   readonly driver: string
@@ -169,18 +169,18 @@ export type ClusterRow = Pick<Cluster, 'trusted'> & {
   readonly id: string
   readonly tone: Tone
   /** The quorum status, including its margin, such as `survives 1 more failure`. */
-  readonly quorum: Remark
-  readonly qdevice?: Remark
-  readonly ha?: Remark
-  readonly ceph?: Remark
+  readonly quorum: StatusMessage
+  readonly qdevice?: StatusMessage
+  readonly ha?: StatusMessage
+  readonly ceph?: StatusMessage
   readonly guests: string
   readonly nodes: readonly { readonly name: string; readonly online: boolean | null }[]
   /**
    * The storages of the cluster. A shared storage is listed once, and `sentence` gives the usage, such as `2.1 of 7.5
    * GiB`.
    */
-  readonly storages: readonly (Remark & { readonly name: string; readonly usedRatio?: number })[]
-  readonly troubles: readonly Remark[]
+  readonly storages: readonly (StatusMessage & { readonly name: string; readonly usedRatio?: number })[]
+  readonly troubles: readonly StatusMessage[]
 }
 
 export type GuestRow = {
@@ -193,7 +193,7 @@ export type GuestRow = {
 }
 
 export type UpdateRunRow = {
-  readonly state: UpdateRunAnswer['state']
+  readonly state: UpdateRunResponse['state']
   /** The start time of the run, or its end time once it has ended. */
   readonly since: Moment
   readonly progress: string
@@ -244,7 +244,7 @@ export type SilenceRow = {
 }
 
 /** The changes to the overview, which `applyUpdate` merges. A heartbeat has neither `sections` nor `tables`. */
-export type Update = {
+export type OverviewUpdate = {
   /** An opaque value for `?after=`. The server responds to a version from before a restart with the full overview. */
   readonly version: string
   readonly now: Moment
@@ -264,7 +264,7 @@ export type TableUpdate<T extends Row> = { readonly rows: readonly T[]; readonly
  * Merges an update into the overview. Unchanged parts keep their object identity, so that they need not be rendered
  * again.
  */
-export function applyUpdate(before: Overview | undefined, { sections, tables }: Update): Overview {
+export function applyUpdate(before: Overview | undefined, { sections, tables }: OverviewUpdate): Overview {
   if (before !== undefined && sections === undefined && tables === undefined) return before
   const changed = Object.entries<TableUpdate<Row>>(tables ?? {}).map(([name, { rows, order }]) => {
     const old: readonly Row[] = before?.[name as keyof Tables] ?? []
@@ -292,7 +292,7 @@ export type HostHistory = {
  */
 export type PowerPlan = {
   readonly title: string
-  readonly risks: readonly Remark[]
+  readonly risks: readonly StatusMessage[]
   /**
    * The expected steps. `afterMs` counts from now, and `supposed` marks an assumed outside event rather than an action
    * of the plan.
@@ -311,7 +311,7 @@ export type PowerPlan = {
   readonly assumptions: readonly string[]
 }
 
-type Unsigned<T> = T extends unknown ? Omit<T, 'by'> : never
+type WithoutCaller<T> = T extends unknown ? Omit<T, 'by'> : never
 type NodeName = { readonly node: string; readonly cluster?: string }
 
 type UpdateOptions = { readonly only?: readonly string[]; readonly securityOnly?: boolean; readonly now?: boolean }
@@ -325,7 +325,7 @@ export type UpdateAction =
 
 /** An action that a user can take. Actions other than orders have the fields of their route's path and body. */
 export type Action =
-  | Unsigned<OrderRequest>
+  | WithoutCaller<OrderRequest>
   | UpdateAction
   | { readonly order: 'acknowledge'; readonly id: number; readonly comment?: string }
   | {

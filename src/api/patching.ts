@@ -32,7 +32,7 @@ export const patchRun = z.object({
   sentence: z.string(),
   guests: z.array(patchedGuest),
 })
-export type PatchRunAnswer = z.infer<typeof patchRun>
+export type PatchRunResponse = z.infer<typeof patchRun>
 
 const guest = { cluster: line(255).optional(), vmid: z.int().min(100) }
 

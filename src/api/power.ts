@@ -130,7 +130,7 @@ export const order = z.discriminatedUnion('order', [
 ])
 export type OrderRequest = z.input<typeof order>
 
-export const orderAnswer = z.object({
+export const orderResponse = z.object({
   ok: z.boolean(),
   code: z.string(),
   sentence: z.string(),

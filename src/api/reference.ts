@@ -1,7 +1,7 @@
-import type { OwnAlert } from '../core/alert-catalog/own-types.ts'
+import type { AlertDefinition } from '../core/alert-catalog/own-types.ts'
 import { OWN_ALERTS } from '../core/alert-catalog/table.ts'
 import { EVENT_CODES, GUARDS } from '../core/codes.ts'
-import { spell } from '../core/phrase.ts'
+import { durationText } from '../core/phrase.ts'
 
 /** Returns the full text of docs/codes.md. */
 export function renderCodesReference(): string {
@@ -9,13 +9,13 @@ export function renderCodesReference(): string {
   const happenings = Object.entries(EVENT_CODES).map(
     ([code, [severity, sentence]]) => `| \`${code}\` | ${severity} | ${sentence} |`,
   )
-  const alerts = Object.entries<OwnAlert>(OWN_ALERTS).map(([name, alert]) => {
+  const alerts = Object.entries<AlertDefinition>(OWN_ALERTS).map(([name, alert]) => {
     const after =
       alert.kind === 'notice'
         ? 'immediately, one time'
         : alert.forMs === 0
           ? 'immediately'
-          : `after ${spell(alert.forMs)}`
+          : `after ${durationText(alert.forMs)}`
     return `| [${name}](runbook.md#${name.toLowerCase()}) | ${alert.severity} | ${after} | ${alert.means} |`
   })
   return `# Codes

@@ -5,14 +5,14 @@ import { CLUSTER_ROUTES } from './cluster.ts'
 import { event, events, eventsQuery, streamQuery } from './events.ts'
 import { GUEST_WATCHDOG_ROUTES } from './guest-watchdog.ts'
 import { PATCHING_ROUTES } from './patching.ts'
-import { order, orderAnswer, outlets } from './power.ts'
+import { order, orderResponse, outlets } from './power.ts'
 import { REBOOT_ROUTES } from './reboots.ts'
 import type { Route } from './route.ts'
 import { health, hostReport, status } from './status.ts'
 import { UPDATE_ROUTES } from './updates.ts'
 import { UPS_ROUTES } from './ups.ts'
 
-const reloadAnswer = z.object({ ok: z.boolean(), sentence: z.string() })
+const reloadResponse = z.object({ ok: z.boolean(), sentence: z.string() })
 
 export const backupRequest = z.strictObject({
   file: z
@@ -22,9 +22,11 @@ export const backupRequest = z.strictObject({
     .describe('the path of the backup file, which must not exist yet'),
 })
 
-const backupAnswer = z.object({ file: z.string() })
+const backupResponse = z.object({ file: z.string() })
 
-const exported = z.unknown().describe('the situation in the format that `plan FILE` reads; it contains no secrets')
+const exportResponse = z
+  .unknown()
+  .describe('the situation in the format that `plan FILE` reads; it contains no secrets')
 
 /** All routes of the API. The server, the command-line client and the OpenAPI document are derived from this table. */
 export const ROUTES = {
@@ -75,7 +77,7 @@ export const ROUTES = {
     on: 'socket',
     says: 'Submits an order to switch power, pause, resume, start or end maintenance, clear a lockout, accept a replaced device, or postpone a power failure stage.',
     body: order,
-    answer: orderAnswer,
+    answer: orderResponse,
     noWith: 409,
   },
   reload: {
@@ -83,7 +85,7 @@ export const ROUTES = {
     path: '/api/v1/reload',
     on: 'socket',
     says: 'Reloads the configuration. If the new one is invalid, the old one stays in effect.',
-    answer: reloadAnswer,
+    answer: reloadResponse,
     noWith: 409,
   },
   backup: {
@@ -92,14 +94,14 @@ export const ROUTES = {
     on: 'socket',
     says: 'Writes a consistent copy of the state to a new file, as the user of the watchdog.',
     body: backupRequest,
-    answer: backupAnswer,
+    answer: backupResponse,
   },
   export: {
     method: 'GET',
     path: '/api/v1/export',
     on: 'socket',
     says: 'Exports the current situation as a file for `plan`.',
-    answer: exported,
+    answer: exportResponse,
   },
   openApi: {
     method: 'GET',

@@ -10,7 +10,7 @@ const rows = z.record(z.string(), z.looseObject({})).default({})
  * The numeric UPS settings, in milliseconds or percent. They may be missing only if no host is powered by a UPS,
  * because they are unused then.
  */
-const UPS_AMOUNTS = [
+const UPS_NUMERIC_SETTINGS = [
   'debounceMs',
   'marginMs',
   'guestDownMs',
@@ -32,7 +32,7 @@ const ups = z
     stages: z.array(z.looseObject({ name: z.string(), hosts: z.array(z.string()) })),
   })
   .superRefine((policy, context) => {
-    for (const name of UPS_AMOUNTS) {
+    for (const name of UPS_NUMERIC_SETTINGS) {
       const amount = policy[name]
       if (amount === undefined && policy.hosts.length === 0) continue
       if (typeof amount === 'number' && amount >= 0) continue

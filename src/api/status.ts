@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { alertingBrief, proved } from './alerts.ts'
+import { alertingBrief, selfCheck } from './alerts.ts'
 import { event } from './events.ts'
 import { pair } from './pair.ts'
 import { device, operation, outlet, request } from './power.ts'
@@ -14,7 +14,7 @@ export const health = z.object({
   rounds: z.int().describe('rounds since the process started'),
   lateRounds: z.int().describe('rounds that started late or were lost'),
   storeWritable: z.boolean(),
-  proved: proved.optional().describe('the result of the self-check that outgoing heartbeats report'),
+  proved: selfCheck.optional().describe('the result of the self-check that outgoing heartbeats report'),
   alerting: alertingBrief.optional().describe('the health of alerting'),
 })
 export type Health = z.infer<typeof health>

@@ -37,7 +37,7 @@ const hostUpdate = z.object({
   guests: z.array(placement.extend({ step: z.enum(['leaving', 'away', 'back', 'left']) })),
   notes: sentences,
 })
-export type HostUpdateAnswer = z.infer<typeof hostUpdate>
+export type HostUpdateResponse = z.infer<typeof hostUpdate>
 
 const updateRun = z.object({
   id: z.string(),
@@ -54,7 +54,7 @@ const updateRun = z.object({
   leftovers: sentences.describe('the temporary changes that an active run has not undone yet'),
   hosts: z.array(hostUpdate).describe('in the order in which they are updated'),
 })
-export type UpdateRunAnswer = z.infer<typeof updateRun>
+export type UpdateRunResponse = z.infer<typeof updateRun>
 
 const updates = z.object({
   schedule: z
@@ -119,7 +119,7 @@ export const UPDATE_REQUESTS = {
 
 const answer = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
 
-const ordering = (order: keyof typeof UPDATE_REQUESTS, says: string) =>
+const orderRoute = (order: keyof typeof UPDATE_REQUESTS, says: string) =>
   ({
     method: 'POST',
     path: `/api/v1/updates/${order}`,
@@ -153,8 +153,8 @@ export const UPDATE_ROUTES = {
     body: updateOptions,
     answer: updatePlan,
   },
-  runUpdate: ordering('run', 'Starts a rolling update.'),
-  pauseUpdate: ordering('pause', 'Pauses the update. A migration, upgrade or reboot that has begun will finish.'),
-  resumeUpdate: ordering('resume', 'Continues an update that is paused or has stopped.'),
-  abortUpdate: ordering('abort', 'Puts the current host back into service and ends the update.'),
+  runUpdate: orderRoute('run', 'Starts a rolling update.'),
+  pauseUpdate: orderRoute('pause', 'Pauses the update. A migration, upgrade or reboot that has begun will finish.'),
+  resumeUpdate: orderRoute('resume', 'Continues an update that is paused or has stopped.'),
+  abortUpdate: orderRoute('abort', 'Puts the current host back into service and ends the update.'),
 } as const satisfies Record<string, Route>

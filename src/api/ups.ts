@@ -42,15 +42,15 @@ const outage = z.object({
 })
 export type UpsOutage = z.infer<typeof outage>
 
-export const upsAnswer = z.object({
+export const upsStatusResponse = z.object({
   configured: z.boolean(),
   units: z.array(unit),
   outage: outage.optional().describe('the current power failure'),
   ended: z.array(outage).describe('past power failures, newest first'),
 })
-export type UpsAnswer = z.infer<typeof upsAnswer>
+export type UpsStatusResponse = z.infer<typeof upsStatusResponse>
 
-const upsAnswerOf = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
+const upsCommandResponse = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
 
 export const upsCommandsQuery = z.strictObject({ ups: z.string().min(1) })
 export const upsCommandRequest = z.strictObject({
@@ -78,7 +78,7 @@ export const UPS_ROUTES = {
     path: '/api/v1/ups',
     on: 'both',
     says: 'UPSes, the current power failure with every step of its plan, and past ones.',
-    answer: upsAnswer,
+    answer: upsStatusResponse,
   },
   lookAtUps: {
     method: 'POST',
@@ -100,7 +100,7 @@ export const UPS_ROUTES = {
     on: 'socket',
     says: 'The instant commands of a UPS.',
     query: upsCommandsQuery,
-    answer: upsAnswerOf.extend({ commands: z.array(z.string()) }),
+    answer: upsCommandResponse.extend({ commands: z.array(z.string()) }),
     noWith: 409,
   },
   upsCommand: {
@@ -109,7 +109,7 @@ export const UPS_ROUTES = {
     on: 'socket',
     says: 'Runs a command on a UPS, such as a test of its battery, and waits until its driver has accepted it.',
     body: upsCommandRequest,
-    answer: upsAnswerOf,
+    answer: upsCommandResponse,
     noWith: 409,
   },
   upsSet: {
@@ -118,7 +118,7 @@ export const UPS_ROUTES = {
     on: 'socket',
     says: 'Sets a variable of a UPS, and waits until its driver has accepted it.',
     body: upsSetRequest,
-    answer: upsAnswerOf,
+    answer: upsCommandResponse,
     noWith: 409,
   },
   upsForce: {
@@ -127,7 +127,7 @@ export const UPS_ROUTES = {
     on: 'socket',
     says: 'Sets FSD in upsd as the primary of a UPS. Every system that monitors the UPS shuts down now, even on mains.',
     body: upsForceRequest,
-    answer: upsAnswerOf,
+    answer: upsCommandResponse,
     noWith: 409,
   },
 } as const satisfies Record<string, Route>

@@ -1,16 +1,16 @@
-import { standInProbe } from '../config/addresses.ts'
+import { defaultGatewayProbe } from '../config/addresses.ts'
 import type { Configuration, ProbeConfiguration } from '../config/configuration.ts'
 import { toPolicy } from '../config/policy.ts'
-import { REFERENCE } from '../core/evidence/observe.ts'
+import { REFERENCE_PREFIX } from '../core/evidence/observe.ts'
 import type { Result } from '../core/result.ts'
 import type { Policy, ReferencePolicy, WakeOnLan } from '../core/state/policy.ts'
 import { ProbeRounds, type RoundTarget } from '../engine/probe-rounds.ts'
 import type { Clock } from '../ports/clock.ts'
-import { OFF_LEAVES_WITHIN_MS, type PowerDevice } from '../ports/power-device.ts'
+import { OFF_SEND_DEADLINE_MS, type PowerDevice } from '../ports/power-device.ts'
 import type { Probe } from '../ports/probe.ts'
 import { ownAddresses } from './configuration/surroundings.ts'
 import { defaultGateway } from './default-gateway.ts'
-import { REGISTRIES, registered } from './registry.ts'
+import { lookUpDriver, REGISTRIES } from './registry.ts'
 
 export type Assembly = {
   readonly policy: Policy
@@ -24,12 +24,12 @@ export type Assembly = {
 /** Creates the policy, probes and power devices for a configuration, without using them yet. */
 export async function assemble(configuration: Configuration, clock: Clock): Promise<Assembly> {
   const referenced = withGateway(configuration)
-  const policy = paced(toPolicy(referenced, ownAddresses()), clock)
+  const policy = scaleTimeouts(toPolicy(referenced, ownAddresses()), clock)
   const isConfigured = referenced === configuration
   const targets = targetsOf(referenced)
   const [devices, probes] = await Promise.all([createDevices(configuration), createProbes(targets)])
   return {
-    policy: isConfigured ? policy : { ...policy, references: policy.references.map(standIn) },
+    policy: isConfigured ? policy : { ...policy, references: policy.references.map(asStandIn) },
     probing: new ProbeRounds({ targets, probes, clock, vantage: 'here' }),
     devices,
     wakeOnLan: await loadWakeOnLan(configuration),
@@ -39,7 +39,7 @@ export async function assemble(configuration: Configuration, clock: Clock): Prom
 
 function createDevices({ powerDevices }: Configuration): Promise<PowerDevice[]> {
   return Promise.all(
-    powerDevices.map(({ name, driver, settings }) => registered(REGISTRIES.drivers, driver).create(name, settings)),
+    powerDevices.map(({ name, driver, settings }) => lookUpDriver(REGISTRIES.drivers, driver).create(name, settings)),
   )
 }
 
@@ -52,24 +52,24 @@ async function loadWakeOnLan({ hosts, ups }: Configuration): Promise<Assembly['w
 /** Creates one probe for each kind that the targets use. */
 async function createProbes(targets: readonly RoundTarget[]): Promise<Record<string, Probe>> {
   const kinds = new Set(targets.map(({ kind }) => kind))
-  const probes = await Promise.all([...kinds].map((kind) => registered(REGISTRIES.probes, kind).create()))
+  const probes = await Promise.all([...kinds].map((kind) => lookUpDriver(REGISTRIES.probes, kind).create()))
   return Object.fromEntries(probes.map((probe) => [probe.kind, probe]))
 }
 
 /** Scales the device timeouts by the speed of the clock, because drivers work in real time. */
-function paced(policy: Policy, clock: Clock): Policy {
+function scaleTimeouts(policy: Policy, clock: Clock): Policy {
   const devices = policy.devices.map((device) => ({
     ...device,
     slowestCommandMs: device.slowestCommandMs * clock.pace,
   }))
-  return { ...policy, devices, offLeavesWithinMs: OFF_LEAVES_WITHIN_MS * clock.pace }
+  return { ...policy, devices, offLeavesWithinMs: OFF_SEND_DEADLINE_MS * clock.pace }
 }
 
 export function targetsOf({ hosts, references }: Configuration): RoundTarget[] {
   return [
     ...hosts.flatMap(({ name, address, channels }) => channels.map((probe) => targetOf(name, address, probe))),
     ...references.flatMap(({ name, address, channels }) =>
-      channels.map((probe) => targetOf(`${REFERENCE}${name}`, address, probe)),
+      channels.map((probe) => targetOf(`${REFERENCE_PREFIX}${name}`, address, probe)),
     ),
   ]
 }
@@ -79,7 +79,7 @@ function targetOf(of: string, address: string, probe: ProbeConfiguration): Round
   return { of, name, kind, address, settings, proves }
 }
 
-const standIn = (reference: ReferencePolicy): ReferencePolicy => ({ ...reference, standsIn: true })
+const asStandIn = (reference: ReferencePolicy): ReferencePolicy => ({ ...reference, standsIn: true })
 
 /**
  * Adds the default gateway as an ICMP reference target if none is configured. Otherwise, with only one host running,
@@ -87,7 +87,7 @@ const standIn = (reference: ReferencePolicy): ReferencePolicy => ({ ...reference
  * block a recovery, never cause one.
  */
 export function withGateway(configuration: Configuration, gateway = defaultGateway()): Configuration {
-  const icmp = standInProbe(configuration, gateway)
+  const icmp = defaultGatewayProbe(configuration, gateway)
   if (gateway === undefined || icmp === undefined) return configuration
   return { ...configuration, references: [{ name: 'default gateway', address: gateway, channels: [icmp] }] }
 }

@@ -1,5 +1,5 @@
 import type { Configuration } from '../config/configuration.ts'
-import type { Finding } from '../core/audit/types.ts'
+import type { AuditFinding } from '../core/audit/types.ts'
 import type { EventCode } from '../core/codes.ts'
 import type { ImageCheck } from '../core/images/types.ts'
 import { situationOf } from '../core/plan/situation.ts'
@@ -14,14 +14,14 @@ import { DeviceQueues } from '../engine/device-queues.ts'
 import { Engine } from '../engine/engine.ts'
 import { HostHistories } from '../engine/host-histories.ts'
 import { LOST_ROUNDS_LIMIT, Rounds } from '../engine/rounds.ts'
-import type { HookGate, Proof } from '../ports/alerting.ts'
+import type { ReportedHealth, WebhookAuth } from '../ports/alerting.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { ClusterWatch } from '../ports/cluster.ts'
 import type {
-  About,
   BackupOutcome,
   Daemon,
   DaemonHealth,
+  DaemonInfo,
   EventQuery,
   Explanation,
   ProbeStat,
@@ -30,7 +30,7 @@ import type {
 } from '../ports/daemon.ts'
 import type { GuestWatchdogs } from '../ports/guest-watchdog.ts'
 import type { NodeWatchdogs } from '../ports/node-watchdog.ts'
-import type { PairFace } from '../ports/pair.ts'
+import type { PairControl } from '../ports/pair.ts'
 import type { Patching, PatchRuns } from '../ports/patching.ts'
 import type { PowerDevice } from '../ports/power-device.ts'
 import type { RebootsAnswer } from '../ports/reboots.ts'
@@ -42,12 +42,12 @@ import type { Store } from '../store/store.ts'
 import { AlertService, loadSenders, type Senders } from './alerting/alert-service.ts'
 import type { Assembly } from './assemble.ts'
 import { OptionalServices } from './optional-services.ts'
-import { OwedBreadcrumbs } from './owed-breadcrumbs.ts'
+import { BreadcrumbRecovery } from './owed-breadcrumbs.ts'
 import type { PairService } from './pair/pair-service.ts'
 import type { ClientsParts } from './proxmox/clients.ts'
 
 export type DaemonParts = {
-  readonly about: About
+  readonly about: DaemonInfo
   readonly clock: Clock
   readonly store: Store
   readonly breadcrumbs: BreadcrumbFolder
@@ -67,20 +67,20 @@ export type Reassembled = Result<{ assembly: Assembly; note: string }>
 type PreparedReload = Result<{ assembly: Assembly; note: string; senders: Senders; useServices: () => Promise<void> }>
 
 /** At startup, the other services wait at most this long for the first commands to power devices. */
-const COMMANDS_FIRST_MS = 1_000
+const STARTUP_COMMAND_WAIT_MS = 1_000
 const PRUNE_EVERY_MS = 60_000
 const MAX_EVENTS = 10_000
 const MAX_FIRING = 10_000
 
 /** The running watchdog. It runs the engine, the probe rounds and the device checks on one store, and backs the API. */
 export class RunningDaemon implements Daemon {
-  readonly about: About
+  readonly about: DaemonInfo
   readonly histories = new HostHistories()
   readonly #parts: DaemonParts
   readonly #engine: Engine
   readonly #rounds: Rounds
   readonly #checks: DeviceChecks
-  readonly #owed: OwedBreadcrumbs
+  readonly #breadcrumbRecovery: BreadcrumbRecovery
   readonly #services: OptionalServices
   readonly #pairService: PairService | undefined
   #alertService: AlertService | undefined
@@ -90,7 +90,7 @@ export class RunningDaemon implements Daemon {
   #wakeOnLan: Assembly['wakeOnLan']
   #http: Configuration['http']
   /** The devices of a new configuration, which are held back until no power operation uses the old ones. */
-  #waiting: PowerDevice[] = []
+  #pendingDevices: PowerDevice[] = []
   #pruneTimer: NodeJS.Timeout | undefined
   readonly #stopping = new AbortController()
   #reloading: Promise<unknown> = Promise.resolve()
@@ -147,17 +147,19 @@ export class RunningDaemon implements Daemon {
       this.#engine,
       clock,
       assembly.probing,
-      (sentence, fatal) => this.#late(sentence, fatal),
+      (sentence, fatal) => this.#reportLateRound(sentence, fatal),
       () => this.histories.record(this.#engine.state, this.probeStats()),
     )
-    this.#owed = new OwedBreadcrumbs({
+    this.#breadcrumbRecovery = new BreadcrumbRecovery({
       breadcrumbs,
       clock,
       state: () => this.#engine.state,
       feed: (input) => this.#engine.feed(input),
       note: (code, sentence) => this.note(code, sentence),
     })
-    this.#checks = new DeviceChecks(this.#engine, clock, this.#queues, (device) => this.#owed.concerns(device))
+    this.#checks = new DeviceChecks(this.#engine, clock, this.#queues, (device) =>
+      this.#breadcrumbRecovery.concerns(device),
+    )
   }
 
   #createPair(): PairService | undefined {
@@ -180,20 +182,21 @@ export class RunningDaemon implements Daemon {
     })
   }
 
-  get pair(): PairFace | undefined {
+  get pair(): PairControl | undefined {
     return this.#pairService?.pair
   }
 
   start(storeLost: string | undefined): void {
     // With several instances, etcd is consulted before any outlet is turned on because of a breadcrumb.
-    const { breadcrumbs, unreadBreadcrumbs } = this.pair === undefined ? this.#owed.begin() : { breadcrumbs: [] }
+    const { breadcrumbs, unreadBreadcrumbs } =
+      this.pair === undefined ? this.#breadcrumbRecovery.begin() : { breadcrumbs: [] }
     this.#engine.start(breadcrumbs, storeLost, unreadBreadcrumbs)
     // Starting the engine stores a power operation for each outlet that was left off. This input sends their first
     // commands before anything else runs.
     this.#engine.feed({ kind: 'wake' })
     // Both a reload and a stop wait until the services have started.
     this.#reloading = this.#startServices(storeLost)
-    this.#running = this.#owed.run()
+    this.#running = this.#breadcrumbRecovery.run()
     this.#pruneTimer = setInterval(() => this.#parts.store.prune(), PRUNE_EVERY_MS)
   }
 
@@ -213,7 +216,7 @@ export class RunningDaemon implements Daemon {
   /** An import that fails here is an internal error, which ends the process. */
   async #startServices(storeLost: string | undefined): Promise<void> {
     const { clock, store, assembly, log } = this.#parts
-    await this.#queues.commandsDone(AbortSignal.timeout(COMMANDS_FIRST_MS))
+    await this.#queues.commandsDone(AbortSignal.timeout(STARTUP_COMMAND_WAIT_MS))
     const senders = await loadSenders(assembly.configuration.alerting, clock.pace)
     this.#alertService = new AlertService({
       clock,
@@ -247,7 +250,7 @@ export class RunningDaemon implements Daemon {
     this.#stopping.abort()
     this.#rounds.close()
     this.#checks.close()
-    this.#owed.close()
+    this.#breadcrumbRecovery.close()
     await this.#engine.stop(signal)
     await this.#reloading
     await this.#queues.close()
@@ -263,7 +266,7 @@ export class RunningDaemon implements Daemon {
   }
 
   /** Returns the authentication checks for incoming alerts under the current configuration. */
-  hookGate(): HookGate {
+  hookGate(): WebhookAuth {
     return this.#alerts.gate()
   }
 
@@ -280,7 +283,7 @@ export class RunningDaemon implements Daemon {
     return this.#services.clusters()
   }
 
-  async audit(): Promise<readonly Finding[]> {
+  async audit(): Promise<readonly AuditFinding[]> {
     await this.loaded
     return this.#services.audit()
   }
@@ -315,7 +318,7 @@ export class RunningDaemon implements Daemon {
     return this.#services.proxmox.reboots(node, boot)
   }
 
-  proof(): Proof {
+  proof(): ReportedHealth {
     return this.#alerts.proof()
   }
 
@@ -405,7 +408,7 @@ export class RunningDaemon implements Daemon {
     this.#engine.reconfigure(policy, probing)
     this.#alerts.reconfigure(configuration.alerting, next.senders, configuration.http.url)
     await next.useServices()
-    this.#waiting = [...devices]
+    this.#pendingDevices = [...devices]
     await this.#replaceIdleDevices()
     await old.close()
     return { ok: true, sentence: next.note }
@@ -447,7 +450,7 @@ export class RunningDaemon implements Daemon {
       }
     }
     this.#alertService?.healthMayHaveChanged()
-    if (this.#waiting.length > 0) void this.#replaceIdleDevices()
+    if (this.#pendingDevices.length > 0) void this.#replaceIdleDevices()
   }
 
   /**
@@ -458,12 +461,12 @@ export class RunningDaemon implements Daemon {
     const used = new Set(
       Object.values(this.#engine.state.intents).flatMap(({ legs }) => legs.map(({ ref }) => ref.device)),
     )
-    const idle = this.#waiting.filter(({ name }) => !used.has(name))
-    this.#waiting = this.#waiting.filter(({ name }) => used.has(name))
+    const idle = this.#pendingDevices.filter(({ name }) => !used.has(name))
+    this.#pendingDevices = this.#pendingDevices.filter(({ name }) => used.has(name))
     await Promise.all(this.#queues.replace(idle).map((device) => device.close()))
   }
 
-  #late(sentence: string, fatal: boolean): void {
+  #reportLateRound(sentence: string, fatal: boolean): void {
     this.note(fatal ? 'watchdog-late-exit' : 'watchdog-late', sentence)
     if (fatal) this.#parts.onFatal(sentence)
   }

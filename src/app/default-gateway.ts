@@ -4,13 +4,13 @@ import { readFileSync } from 'node:fs'
 export function defaultGateway(table = readTable()): string | undefined {
   for (const line of table.split('\n').slice(1)) {
     const [, destination, gateway] = line.split('\t')
-    if (destination === '00000000' && gateway !== undefined && gateway !== '00000000') return dotted(gateway)
+    if (destination === '00000000' && gateway !== undefined && gateway !== '00000000') return hexToAddress(gateway)
   }
   return undefined
 }
 
 /** Converts an address from /proc/net/route, which uses little-endian hexadecimal, to dotted notation. */
-function dotted(hex: string): string {
+function hexToAddress(hex: string): string {
   const bytes = hex.match(/../g) ?? []
   return bytes
     .reverse()

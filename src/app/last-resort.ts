@@ -10,7 +10,7 @@ export const EXIT_SOFTWARE = 70
  * off are recorded on disk, and the next process turns them on. Only the stack trace is logged, because other
  * properties of an error may contain secrets. Returns a function that removes the handler.
  */
-export function endOnInternalError(log: Pick<Log, 'fatal'>): () => void {
+export function exitOnInternalError(log: Pick<Log, 'fatal'>): () => void {
   const onInternalError = (error: unknown) => {
     const trace = error instanceof Error ? (error.stack ?? error.message) : String(error)
     try {
@@ -24,12 +24,12 @@ export function endOnInternalError(log: Pick<Log, 'fatal'>): () => void {
 }
 
 /** Forces the process to exit if it is still alive after `ms` milliseconds, so that a shutdown cannot hang. */
-export function endAnyway(ms: number): NodeJS.Timeout {
+export function forceExitAfter(ms: number): NodeJS.Timeout {
   return setTimeout(() => process.exit(process.exitCode ?? EXIT_SOFTWARE), ms).unref()
 }
 
 /** Ignores write errors on stdout and stderr, so that the watchdog keeps running if the reader of its log exits. */
-export function outliveReaders(): void {
+export function ignoreOutputErrors(): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.removeAllListeners('error')
     stream.on('error', () => {})

@@ -1,7 +1,7 @@
 import { type DestinationStream, type Logger, pino } from 'pino'
 import type { Severity } from '../core/codes.ts'
 import type { Event } from '../core/state/types.ts'
-import { visible } from '../core/visible.ts'
+import { escapeInvisible } from '../core/visible.ts'
 
 export type Log = Logger
 
@@ -11,7 +11,7 @@ const LEVEL_OF: Record<Severity, 'debug' | 'info' | 'warn' | 'error'> = {
   warning: 'warn',
   critical: 'error',
 }
-const PINO_WORDS: Record<number, string> = {
+const LEVEL_LABELS: Record<number, string> = {
   10: 'trace',
   20: 'debug',
   30: 'info',
@@ -25,7 +25,7 @@ const COLOUR: Record<number, string> = { 20: '\x1b[2m', 40: '\x1b[33m', 50: '\x1
  * Creates a logger that writes JSON lines, or readable lines on a terminal. It uses stdout, which supervisors capture.
  */
 export function createLog(level: string, stream: NodeJS.WriteStream = process.stdout): Log {
-  if (!stream.isTTY) return pino({ level, base: null }, { write: (line) => void stream.write(visible(line)) })
+  if (!stream.isTTY) return pino({ level, base: null }, { write: (line) => void stream.write(escapeInvisible(line)) })
   const colour = process.env.NO_COLOR === undefined || process.env.NO_COLOR === ''
   return pino({ level, base: null }, prettyStream(stream, colour))
 }
@@ -47,9 +47,9 @@ function prettyStream(stream: NodeJS.WriteStream, colour: boolean): DestinationS
 export function prettyLine(entry: Record<string, unknown>, colour: boolean): string {
   const { level, time, msg, err } = entry as { level: number; time: number; msg?: string; err?: { stack?: string } }
   const clock = new Date(time).toLocaleTimeString('en-GB')
-  const word = (PINO_WORDS[level] ?? String(level)).padEnd(5)
+  const word = (LEVEL_LABELS[level] ?? String(level)).padEnd(5)
   const paint = colour ? (COLOUR[level] ?? '') : ''
   const guards = Array.isArray(entry.guards) ? ` [${entry.guards.join(', ')}]` : ''
   const stack = err?.stack === undefined ? '' : `\n${err.stack}`
-  return `${clock} ${paint}${word}${paint === '' ? '' : '\x1b[0m'} ${visible(`${msg ?? ''}${guards}${stack}`)}`
+  return `${clock} ${paint}${word}${paint === '' ? '' : '\x1b[0m'} ${escapeInvisible(`${msg ?? ''}${guards}${stack}`)}`
 }

@@ -1,6 +1,6 @@
 import type { Configuration } from '../config/configuration.ts'
 import { CLUSTER_ALERTS } from '../core/alert-catalog/cluster-table.ts'
-import type { Finding } from '../core/audit/types.ts'
+import type { AuditFinding } from '../core/audit/types.ts'
 import { liveRun } from '../core/queries/live-update.ts'
 import { failure } from '../core/result.ts'
 import type { PatchingService } from '../engine/patching/patching-service.ts'
@@ -97,7 +97,7 @@ export class OptionalServices {
   }
 
   /** Runs the audit. Without a cluster, a temporary service still audits the watchdog's own alert path. */
-  async audit(): Promise<readonly Finding[]> {
+  async audit(): Promise<readonly AuditFinding[]> {
     const service = this.#proxmox ?? (await this.#createProxmox(this.#configuration))
     return service.audit()
   }

@@ -5,7 +5,7 @@ import type { Input, State } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import { breadcrumbsIn } from '../store/breadcrumbs.ts'
 import { breadcrumb, removeDirectory, temporaryDirectory } from '../store/samples.ts'
-import { OwedBreadcrumbs } from './owed-breadcrumbs.ts'
+import { BreadcrumbRecovery } from './owed-breadcrumbs.ts'
 
 let directory: string
 beforeEach(() => {
@@ -33,7 +33,7 @@ function opened({ payable = () => true }: { payable?: (outlet: string) => boolea
   const notes: string[] = []
   let sleeps = 0
   let highest = 0
-  const owed = new OwedBreadcrumbs({
+  const owed = new BreadcrumbRecovery({
     breadcrumbs: breadcrumbsIn(directory),
     clock: {
       sleep: async () => {

@@ -10,10 +10,10 @@ import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
  */
 const MAX_AT_START = 100
 /** Larger numbers of breadcrumbs are processed in batches, so that rounds and other work can run in between. */
-const READ_AT_ONCE = 50
-const PAID_AT_ONCE = 20
+const READ_BATCH_SIZE = 50
+const RESTORE_BATCH_SIZE = 20
 /** The next batch waits while this many power operations for breadcrumbs are in progress. */
-const MAX_UNDER_WAY = 100
+const MAX_IN_FLIGHT = 100
 const PAUSE_MS = 250
 /** The next batch starts after this time anyway, so that unresponsive outlets do not block the others. */
 const STALLED_MS = 30_000
@@ -27,12 +27,12 @@ type Parts = {
   readonly note: (code: EventCode, sentence: string) => void
 }
 
-type Begun = {
+type StartupBreadcrumbs = {
   readonly breadcrumbs: readonly FoundBreadcrumb[]
   readonly unreadBreadcrumbs?: { readonly lastId: number }
 }
 
-type Waiting = {
+type PendingBreadcrumb = {
   readonly name: string
   readonly device: string
   readonly isKnown: boolean
@@ -40,11 +40,11 @@ type Waiting = {
 }
 
 /** Turns on every outlet that an earlier process turned off and left off, however many there are. */
-export class OwedBreadcrumbs {
+export class BreadcrumbRecovery {
   readonly #parts: Parts
   readonly #closing = new AbortController()
   /** The pending breadcrumbs in reverse order, so the last one is processed next. */
-  #waiting: Waiting[] = []
+  #waiting: PendingBreadcrumb[] = []
   /** The number of pending breadcrumbs per device, or undefined until all breadcrumbs have been read. */
   #devices: Map<string, number> | undefined = new Map()
   #unread: readonly string[] = []
@@ -57,7 +57,7 @@ export class OwedBreadcrumbs {
   /**
    * Returns the breadcrumbs to process during startup. If there are too many, it returns none and `run` processes them.
    */
-  begin(): Begun {
+  begin(): StartupBreadcrumbs {
     const { breadcrumbs } = this.#parts
     const names = breadcrumbs.names()
     if (names.length > MAX_AT_START) {
@@ -80,14 +80,14 @@ export class OwedBreadcrumbs {
   }
 
   async run(): Promise<void> {
-    if (this.#unread.length === 0) return this.#reportUnpayable(this.#unreadable, [])
+    if (this.#unread.length === 0) return this.#reportUnrecoverable(this.#unreadable, [])
     await this.#readAll()
     const { signal } = this.#closing
     let stalledMs = 0
     while (this.#waiting.length > 0 && !signal.aborted) {
-      if (this.#underWay() < MAX_UNDER_WAY || stalledMs >= STALLED_MS) {
+      if (this.#inFlightCount() < MAX_IN_FLIGHT || stalledMs >= STALLED_MS) {
         stalledMs = 0
-        this.#payNext()
+        this.#restoreNextBatch()
       } else stalledMs += PAUSE_MS
       await this.#parts.clock.sleep(PAUSE_MS, signal)
     }
@@ -103,11 +103,11 @@ export class OwedBreadcrumbs {
     const { devices } = state().policy
     const configured = new Set(devices.map(({ name }) => name))
     const outlets = new Set(devices.flatMap(({ name, outlets }) => outlets.map(({ outlet }) => keyOf(name, outlet))))
-    const waiting: Waiting[] = []
+    const waiting: PendingBreadcrumb[] = []
     const unreadable: string[] = []
     const orphans: string[] = []
     for (const [index, name] of this.#unread.entries()) {
-      if (index % READ_AT_ONCE === 0) await clock.sleep(0, this.#closing.signal)
+      if (index % READ_BATCH_SIZE === 0) await clock.sleep(0, this.#closing.signal)
       if (this.#closing.signal.aborted) return
       const breadcrumb = breadcrumbs.read(name)
       if (breadcrumb === undefined) unreadable.push(name)
@@ -123,34 +123,34 @@ export class OwedBreadcrumbs {
     this.#devices = new Map()
     for (const { device } of waiting) this.#devices.set(device, (this.#devices.get(device) ?? 0) + 1)
     this.#parts.feed({ kind: 'marks-found', breadcrumbs: [] })
-    this.#reportUnpayable(unreadable, orphans)
+    this.#reportUnrecoverable(unreadable, orphans)
   }
 
-  #payNext(): void {
-    const next = this.#waiting.splice(-PAID_AT_ONCE).reverse()
+  #restoreNextBatch(): void {
+    const next = this.#waiting.splice(-RESTORE_BATCH_SIZE).reverse()
     const found = next.flatMap(({ name }) => this.#parts.breadcrumbs.read(name) ?? [])
     this.#parts.feed({ kind: 'marks-found', breadcrumbs: found.map(foundBreadcrumb) })
     for (const { device } of next) this.#devices?.set(device, (this.#devices.get(device) ?? 1) - 1)
   }
 
-  #underWay(): number {
+  #inFlightCount(): number {
     return Object.values(this.#parts.state().intents).filter(({ claim: request }) =>
       request.id.startsWith('breadcrumb:'),
     ).length
   }
 
-  #reportUnpayable(unreadable: readonly string[], orphans: readonly string[]): void {
+  #reportUnrecoverable(unreadable: readonly string[], orphans: readonly string[]): void {
     const sentences: string[] = []
     if (unreadable.length > 0) {
       const count = unreadable.length === 1 ? '1 breadcrumb' : `${unreadable.length} breadcrumbs`
       sentences.push(
-        `${count} cannot be read: ${few(unreadable)}. An outlet that the watchdog turned off may still be off. Check that everything that should be on is on, then remove the unreadable files from ${this.#parts.breadcrumbs.folder}.`,
+        `${count} cannot be read: ${abbreviateList(unreadable)}. An outlet that the watchdog turned off may still be off. Check that everything that should be on is on, then remove the unreadable files from ${this.#parts.breadcrumbs.folder}.`,
       )
     }
     if (orphans.length > 0) {
       const count = orphans.length === 1 ? '1 outlet' : `${orphans.length} outlets`
       sentences.push(
-        `The watchdog turned off ${count} whose device is no longer configured: ${few(orphans)}. Restore power by hand, then remove the matching breadcrumbs from ${this.#parts.breadcrumbs.folder}.`,
+        `The watchdog turned off ${count} whose device is no longer configured: ${abbreviateList(orphans)}. Restore power by hand, then remove the matching breadcrumbs from ${this.#parts.breadcrumbs.folder}.`,
       )
     }
     if (sentences.length > 0) this.#parts.note('breadcrumb-orphaned', sentences.join(' '))
@@ -159,7 +159,7 @@ export class OwedBreadcrumbs {
 
 const keyOf = (device: string, outlet: string) => outletKey({ device, outlet })
 
-function few(names: readonly string[]): string {
+function abbreviateList(names: readonly string[]): string {
   const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : ''
   return `${names.slice(0, MAX_NAMED).join(', ')}${more}`
 }

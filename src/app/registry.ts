@@ -66,7 +66,7 @@ export const REGISTRIES: Registries = {
 }
 
 /** Returns the driver with the given name. It throws for an unknown name, which the schema never admits. */
-export function registered<Driver>(drivers: Readonly<Record<string, Driver>>, name: string): Driver {
+export function lookUpDriver<Driver>(drivers: Readonly<Record<string, Driver>>, name: string): Driver {
   const driver = drivers[name]
   if (driver === undefined) throw new TypeError(`no driver ${name} is registered`)
   return driver

@@ -1,14 +1,14 @@
 import { flushCompileCache } from 'node:module'
 import { resolve } from 'node:path'
 import type { Configuration } from '../config/configuration.ts'
-import type { Loaded } from '../config/load.ts'
-import { USUAL_STATE_DIRECTORY } from '../config/locate.ts'
+import type { LoadResult } from '../config/load.ts'
+import { DEFAULT_STATE_DIRECTORY } from '../config/locate.ts'
 import { formatProblems } from '../config/problem.ts'
-import { visible } from '../core/visible.ts'
+import { escapeInvisible } from '../core/visible.ts'
 import { breadcrumbsIn } from '../store/breadcrumbs.ts'
 import { loadConfiguration } from './configuration/load.ts'
-import { readApart } from './configuration/read-apart.ts'
-import { endAnyway, endOnInternalError, outliveReaders } from './last-resort.ts'
+import { readInChildProcess } from './configuration/read-apart.ts'
+import { exitOnInternalError, forceExitAfter, ignoreOutputErrors } from './last-resort.ts'
 import { createLog, type Log } from './log.ts'
 import { notifyServiceWatchdog, serviceWatchdog } from './service-watchdog.ts'
 import { type Started, startDaemon } from './start.ts'
@@ -16,7 +16,7 @@ import { onStopSignals } from './stop-signals.ts'
 import { SystemClock } from './system-clock.ts'
 
 /** The reason why the daemon exited. `ok` means a graceful stop. */
-export type RunEnd = 'ok' | 'configuration' | 'state' | 'late' | 'forced'
+export type ExitReason = 'ok' | 'configuration' | 'state' | 'late' | 'forced'
 
 export type RunOptions = {
   readonly config?: string
@@ -31,19 +31,19 @@ const STOP_WITHIN_MS = 150_000
  * A shutdown that hangs is cut off after this time. Outlets that are still off remain recorded in the state and in
  * breadcrumbs.
  */
-const END_WITHIN_MS = STOP_WITHIN_MS + 20_000
+const FORCE_EXIT_MS = STOP_WITHIN_MS + 20_000
 /** The process is forced to exit if it is still alive this long after everything has been closed. */
-const CLOSED_WITHIN_MS = 10_000
+const EXIT_AFTER_CLOSE_MS = 10_000
 
 /** The compile cache is written after this delay, so that it is saved even if the process does not exit gracefully. */
-const KEEP_COMPILED_AFTER_MS = 20_000
+const FLUSH_COMPILE_CACHE_MS = 20_000
 /** The maximum number of outlets that are listed when startup fails. */
-const MAX_OWED_NAMED = 20
+const MAX_LISTED_OUTLETS = 20
 
 /** Runs the watchdog until it is asked to stop, closes everything, and returns the reason for the exit. */
-export async function runDaemon(options: RunOptions): Promise<RunEnd> {
+export async function runDaemon(options: RunOptions): Promise<ExitReason> {
   const read = () => readConfiguration(options)
-  let first: Loaded | undefined = read()
+  let first: LoadResult | undefined = read()
   const log = createLog(first.ok ? first.configuration.log.level : 'info')
   // Startup reuses the configuration that was read for the log level and then releases it, because a large file takes
   // much memory.
@@ -52,9 +52,9 @@ export async function runDaemon(options: RunOptions): Promise<RunEnd> {
     first = undefined
     return loaded
   }
-  outliveReaders()
-  const forgive = endOnInternalError(log)
-  const ending = Promise.withResolvers<RunEnd>()
+  ignoreOutputErrors()
+  const forgive = exitOnInternalError(log)
+  const ending = Promise.withResolvers<ExitReason>()
   const hurry = new AbortController()
   // These handlers stay installed until the exit. Otherwise a signal during startup would leave outlets off, and a
   // signal just before the exit would hide the exit code.
@@ -70,8 +70,8 @@ export async function runDaemon(options: RunOptions): Promise<RunEnd> {
   const started = await startDaemon({
     load,
     loadAgain: async (signal) => {
-      const again = await readApart(options.config, options.env, signal)
-      return again.ok ? { ok: true, configuration: inDirectory(again.configuration, options) } : again
+      const again = await readInChildProcess(options.config, options.env, signal)
+      return again.ok ? { ok: true, configuration: withStateDirectory(again.configuration, options) } : again
     },
     clock: new SystemClock(),
     log,
@@ -79,12 +79,12 @@ export async function runDaemon(options: RunOptions): Promise<RunEnd> {
   })
   if (!started.ok) {
     const problems = started.problems === undefined ? [] : [formatProblems(started.problems)]
-    for (const sentence of [...problems, ...started.sentences, ...owedBefore(options)]) {
-      process.stderr.write(`${visible(sentence)}\n`)
+    for (const sentence of [...problems, ...started.sentences, ...outletsLeftOffWarnings(options)]) {
+      process.stderr.write(`${escapeInvisible(sentence)}\n`)
     }
     return started.code
   }
-  setTimeout(flushCompileCache, KEEP_COMPILED_AFTER_MS).unref()
+  setTimeout(flushCompileCache, FLUSH_COMPILE_CACHE_MS).unref()
   const watched = serviceWatchdog(options.env)
   const stopNotifying =
     watched === undefined
@@ -96,29 +96,29 @@ export async function runDaemon(options: RunOptions): Promise<RunEnd> {
   })
 }
 
-function readConfiguration(options: RunOptions): Loaded {
+function readConfiguration(options: RunOptions): LoadResult {
   const { env, config } = options
   const loaded = loadConfiguration({ env, file: config })
-  return loaded.ok ? { ...loaded, configuration: inDirectory(loaded.configuration, options) } : loaded
+  return loaded.ok ? { ...loaded, configuration: withStateDirectory(loaded.configuration, options) } : loaded
 }
 
-function inDirectory(configuration: Configuration, { stateDirectory }: RunOptions): Configuration {
+function withStateDirectory(configuration: Configuration, { stateDirectory }: RunOptions): Configuration {
   return stateDirectory === undefined ? configuration : { ...configuration, stateDirectory: resolve(stateDirectory) }
 }
 
 /** Returns warnings about outlets that an earlier process turned off, because a failed startup leaves them off. */
-function owedBefore({ env, stateDirectory }: RunOptions): string[] {
-  const directory = stateDirectory ?? (env.STATE_DIRECTORY?.split(':')[0] || USUAL_STATE_DIRECTORY)
+function outletsLeftOffWarnings({ env, stateDirectory }: RunOptions): string[] {
+  const directory = stateDirectory ?? (env.STATE_DIRECTORY?.split(':')[0] || DEFAULT_STATE_DIRECTORY)
   const breadcrumbs = breadcrumbsIn(directory)
   const names = breadcrumbs.names()
   const sentences = names
-    .slice(0, MAX_OWED_NAMED)
+    .slice(0, MAX_LISTED_OUTLETS)
     .flatMap((name) => breadcrumbs.read(name) ?? [])
     .map(
       ({ device, outlet, target }) =>
         `Outlet ${device}/${outlet} of ${target} was turned off by the watchdog and is still off. Fix the problem above and start the watchdog now, or turn the outlet on by hand.`,
     )
-  const more = names.length - MAX_OWED_NAMED
+  const more = names.length - MAX_LISTED_OUTLETS
   return more > 0 ? [...sentences, `And ${more} more: see the breadcrumbs in ${breadcrumbs.folder}.`] : sentences
 }
 
@@ -126,9 +126,9 @@ function owedBefore({ env, stateDirectory }: RunOptions): string[] {
 async function superviseSignals(
   started: Started,
   log: Log,
-  ending: PromiseWithResolvers<RunEnd>,
+  ending: PromiseWithResolvers<ExitReason>,
   hurry: AbortController,
-): Promise<RunEnd> {
+): Promise<ExitReason> {
   const onReload = () => {
     void started.daemon.reload().then(({ ok, sentence }) => (ok ? log.info(sentence) : undefined))
   }
@@ -137,12 +137,12 @@ async function superviseSignals(
   const tcp = http.tcp()
   if (tcp.ok) log.info(`Serving the page, /metrics, /healthz and /api/v1 on port ${tcp.port}.`)
   const end = await ending.promise
-  const lastResort = endAnyway(END_WITHIN_MS)
+  const lastResort = forceExitAfter(FORCE_EXIT_MS)
   const deadline = setTimeout(() => hurry.abort(), STOP_WITHIN_MS)
   await started.stop(hurry.signal)
   clearTimeout(deadline)
   clearTimeout(lastResort)
-  endAnyway(CLOSED_WITHIN_MS)
+  forceExitAfter(EXIT_AFTER_CLOSE_MS)
   process.off('SIGHUP', onReload)
   return hurry.signal.aborted && end === 'ok' ? 'forced' : end
 }

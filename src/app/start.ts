@@ -2,10 +2,10 @@ import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { SOCKET_NAME } from '../api/socket-name.ts'
 import type { Configuration } from '../config/configuration.ts'
-import type { Loaded } from '../config/load.ts'
-import { USUAL_STATE_DIRECTORY } from '../config/locate.ts'
+import type { LoadResult } from '../config/load.ts'
+import { DEFAULT_STATE_DIRECTORY } from '../config/locate.ts'
 import type { Problem } from '../config/problem.ts'
-import { spell } from '../core/phrase.ts'
+import { durationText } from '../core/phrase.ts'
 import type { Http } from '../http/serve.ts'
 import type { Clock } from '../ports/clock.ts'
 import { type BreadcrumbFolder, breadcrumbsIn } from '../store/breadcrumbs.ts'
@@ -18,16 +18,16 @@ import { unavailableStore } from '../store/unavailable.ts'
 import { VERSION } from '../version.ts'
 import { createAccess } from './access/access.ts'
 import { assemble } from './assemble.ts'
-import { briefly, type ReadAgain } from './configuration/read-apart.ts'
+import { type ReloadedConfiguration, summarizeProblems } from './configuration/read-apart.ts'
 import { type Reassembled, RunningDaemon } from './daemon.ts'
 import { type Log, logEvent } from './log.ts'
 import type { ClientsParts } from './proxmox/clients.ts'
 import { SystemClock } from './system-clock.ts'
 
 export type StartOptions = {
-  readonly load: () => Loaded
+  readonly load: () => LoadResult
   /** Reads the configuration again in the background. If it is not set, a reload uses `load`, which blocks. */
-  readonly loadAgain?: (signal: AbortSignal) => Promise<ReadAgain>
+  readonly loadAgain?: (signal: AbortSignal) => Promise<ReloadedConfiguration>
   readonly clock: Clock
   readonly log: Log
   /** The lab passes its simulated nodes, so that the watchdog never runs ssh there. */
@@ -65,7 +65,7 @@ export async function startDaemon(options: StartOptions): Promise<Started | Star
   }
   for (const warning of loaded.warnings) options.log.warn({ code: warning.code }, warning.sentence)
   const locked = acquireLock(configuration.stateDirectory)
-  if (!locked.ok) return withoutDirectory(locked, configuration)
+  if (!locked.ok) return directoryRefusal(locked, configuration)
   const opened = openStore({
     directory: configuration.stateDirectory,
     retentionMs: configuration.history.keepMs,
@@ -74,7 +74,7 @@ export async function startDaemon(options: StartOptions): Promise<Started | Star
       options.log.error(`A stored alert record could not be used and was set aside: ${table}/${id} (${reason}).`),
   })
   const breadcrumbs = breadcrumbsIn(configuration.stateDirectory)
-  if (!opened.ok && !mustRunWithout(opened, breadcrumbs)) {
+  if (!opened.ok && !mustRunWithoutStore(opened, breadcrumbs)) {
     locked.lock.release()
     return { ok: false, code: 'state', sentences: [opened.sentence] }
   }
@@ -87,7 +87,7 @@ export async function startDaemon(options: StartOptions): Promise<Started | Star
   }
   const daemon = await createDaemon(options, configuration, store, breadcrumbs)
   daemon.subscribe((event) => logEvent(options.log, event))
-  daemon.start(lossOf(found, breadcrumbs, configuration))
+  daemon.start(describeStateLoss(found, breadcrumbs, configuration))
   return serve(options, configuration, daemon, store, locked.lock)
 }
 
@@ -96,25 +96,25 @@ function hasNothingToDo({ hosts, alerting }: Configuration): boolean {
   return hosts.length === 0 && alerting.expectations.length === 0 && alerting.hooks === undefined
 }
 
-const WRONG_PLACE: readonly StoreFailure['code'][] = ['permission', 'read-only', 'not-a-directory']
+const UNUSABLE_DIRECTORY_CODES: readonly StoreFailure['code'][] = ['permission', 'read-only', 'not-a-directory']
 
 /**
  * Explains why the state directory is unusable. If it holds no state, the setting is wrong and a retry cannot help. If
  * it holds a state, the disk is at fault and the supervisor should retry.
  */
-function withoutDirectory({ code, sentence }: StoreFailure, configuration: Configuration): StartRefusal {
+function directoryRefusal({ code, sentence }: StoreFailure, configuration: Configuration): StartRefusal {
   const { stateDirectory } = configuration
-  if (!WRONG_PLACE.includes(code)) return { ok: false, code: 'state', sentences: [sentence] }
-  const isVolume = code === 'read-only' && stateDirectory === USUAL_STATE_DIRECTORY
-  const remedy = isVolume ? 'Mount it read-write.' : placeRemedy(configuration)
+  if (!UNUSABLE_DIRECTORY_CODES.includes(code)) return { ok: false, code: 'state', sentences: [sentence] }
+  const isVolume = code === 'read-only' && stateDirectory === DEFAULT_STATE_DIRECTORY
+  const remedy = isVolume ? 'Mount it read-write.' : directoryAdvice(configuration)
   const owes = breadcrumbsIn(stateDirectory).owes()
   const wasRight = owes || existsSync(stateFile(stateDirectory))
   return { ok: false, code: wasRight ? 'state' : 'configuration', sentences: [`${sentence} ${remedy}`] }
 }
 
-function placeRemedy({ file, stateDirectory }: Configuration): string {
-  if (stateDirectory !== USUAL_STATE_DIRECTORY && file !== undefined) {
-    return `Remove \`stateDirectory\` from ${file} so that the service keeps its state in ${USUAL_STATE_DIRECTORY}, or choose a directory that this user can write to.`
+function directoryAdvice({ file, stateDirectory }: Configuration): string {
+  if (stateDirectory !== DEFAULT_STATE_DIRECTORY && file !== undefined) {
+    return `Remove \`stateDirectory\` from ${file} so that the service keeps its state in ${DEFAULT_STATE_DIRECTORY}, or choose a directory that this user can write to.`
   }
   const owner = ownerOf(stateDirectory)
   const own = process.getuid?.()
@@ -142,7 +142,7 @@ type FoundState = {
  * Describes any loss of state, which an operator must review as with a corrupt file. Unreadable rows may have held a
  * budget or a pin, and breadcrumbs without a state mean that their power operations were lost.
  */
-function lossOf(
+function describeStateLoss(
   found: FoundState,
   breadcrumbs: BreadcrumbFolder,
   { stateDirectory }: Configuration,
@@ -161,7 +161,7 @@ function lossOf(
  * Reports whether the daemon must run without its store, which is the case if the disk is full or failing, or if
  * breadcrumbs show that outlets are still off.
  */
-function mustRunWithout(failure: StoreFailure, breadcrumbs: BreadcrumbFolder): boolean {
+function mustRunWithoutStore(failure: StoreFailure, breadcrumbs: BreadcrumbFolder): boolean {
   if (failure.code === 'full' || failure.code === 'io') return true
   return breadcrumbs.owes()
 }
@@ -173,7 +173,7 @@ async function createDaemon(
   breadcrumbs: BreadcrumbFolder,
 ): Promise<RunningDaemon> {
   const { clock, onFatal } = options
-  const { loadAgain = async () => readAgain(options.load()) } = options
+  const { loadAgain = async () => toReloadResult(options.load()) } = options
   return new RunningDaemon({
     about: {
       version: VERSION,
@@ -194,11 +194,11 @@ async function createDaemon(
   })
 }
 
-function readAgain(loaded: Loaded): ReadAgain {
-  return loaded.ok ? loaded : { ok: false, sentence: briefly(loaded.problems) }
+function toReloadResult(loaded: LoadResult): ReloadedConfiguration {
+  return loaded.ok ? loaded : { ok: false, sentence: summarizeProblems(loaded.problems) }
 }
 
-async function reassemble(loaded: ReadAgain, running: Configuration, clock: Clock): Promise<Reassembled> {
+async function reassemble(loaded: ReloadedConfiguration, running: Configuration, clock: Clock): Promise<Reassembled> {
   if (!loaded.ok) return loaded
   // The listener keeps its original settings, and the audit must see those. Access rules change immediately.
   const { listen, port, tls } = running.http
@@ -255,7 +255,8 @@ async function serve(
   })
   if (!http.socket.ok) daemon.note('http-unavailable', http.socket.sentence)
   const tcp = http.tcp()
-  if (!tcp.ok) daemon.note('http-unavailable', `${tcp.sentence} The watchdog retries every ${spell(HTTP_RETRY_MS)}.`)
+  if (!tcp.ok)
+    daemon.note('http-unavailable', `${tcp.sentence} The watchdog retries every ${durationText(HTTP_RETRY_MS)}.`)
   const retry = setInterval(async () => {
     if (http.tcp().ok) return
     const again = await http.retryTcp()

@@ -4,7 +4,7 @@ import { gunzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { Caller, FORWARDED } from '../../test/faces/caller.ts'
 import { run } from '../../test/faces/command-line.ts'
-import { type Serving, serving } from '../../test/faces/serving.ts'
+import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { addToken } from '../app/access/manage.ts'
 
 const RELEASED = gunzipSync(
@@ -13,10 +13,10 @@ const RELEASED = gunzipSync(
 const RELEASED_TOKEN = 'pmwd_jYTi9ZY3_IZK8JmebYiJxoRuwWLoDMQNIiYsPszArow'
 const DAY_MS = 86_400_000
 
-let served: Serving
+let served: TestServer
 let file: string
 beforeEach(async () => {
-  served = await serving()
+  served = await startTestServer()
   file = join(served.directory, 'accounts.sqlite')
   writeFileSync(file, RELEASED, { mode: 0o600 })
 })

@@ -13,7 +13,7 @@ import { canvasOf } from './text/canvas.ts'
 import { table } from './text/table.ts'
 
 export function addUser(cli: Cli, name: string, role: Role): Promise<Exit> {
-  return inDirectory(cli, async (directory) => {
+  return withStateDirectory(cli, async (directory) => {
     const given = await newPassword(directory, name)
     if (!given.ok) return given
     const added = await manage.addUser(directory, { name, role, password: given.password })
@@ -23,7 +23,7 @@ export function addUser(cli: Cli, name: string, role: Role): Promise<Exit> {
 }
 
 export function setPassword(cli: Cli, name: string): Promise<Exit> {
-  return inDirectory(cli, async (directory) => {
+  return withStateDirectory(cli, async (directory) => {
     const given = await newPassword(directory, name)
     if (!given.ok) return given
     const changed = await manage.setPassword(directory, name, given.password)
@@ -36,7 +36,7 @@ export async function addToken(cli: Cli, name: string, role: Role, expires?: str
   const lasting = expires === undefined ? undefined : await durationOf('--expires', expires)
   if (lasting?.ok === false) return fail(cli, lasting)
   const expiresMs = lasting && Date.now() + lasting.ms
-  return inDirectory(cli, (directory) => {
+  return withStateDirectory(cli, (directory) => {
     const added = manage.addToken(directory, { name, role, expiresMs })
     if (!added.ok) return added
     cli.terminal.err(`Send this ${role} token as "Authorization: Bearer TOKEN". It cannot be shown again.`)
@@ -47,7 +47,7 @@ export async function addToken(cli: Cli, name: string, role: Role, expires?: str
 }
 
 export function remove(cli: Cli, kind: AccountKind, name: string): Promise<Exit> {
-  return inDirectory(cli, (directory) => {
+  return withStateDirectory(cli, (directory) => {
     const removed = manage.removeAccount(directory, kind, name)
     if (removed.ok) cli.terminal.out(`The ${kind} ${name} was removed.`)
     return removed
@@ -57,7 +57,7 @@ export function remove(cli: Cli, kind: AccountKind, name: string): Promise<Exit>
 const COLUMNS = [{ title: 'NAME' }, { title: 'ROLE' }, { title: 'CREATED' }]
 
 export function list(cli: Cli, kind: AccountKind, json: boolean): Promise<Exit> {
-  return inDirectory(cli, (directory) => {
+  return withStateDirectory(cli, (directory) => {
     const found = manage.listAccounts(directory, kind)
     if (!found.ok) return found
     const shown = found.value.map(({ name, role, createdMs, expiresMs }) => ({
@@ -85,7 +85,10 @@ function expiryText(expires: string | undefined): string {
 
 const EXITS: Partial<Record<StoreFailureCode, Exit>> = { invalid: 'usage', exists: 'no', missing: 'no' }
 
-async function inDirectory(cli: Cli, act: (directory: string) => StoreResult | Promise<StoreResult>): Promise<Exit> {
+async function withStateDirectory(
+  cli: Cli,
+  act: (directory: string) => StoreResult | Promise<StoreResult>,
+): Promise<Exit> {
   const found = await stateDirectory(cli)
   if (!found.ok) return fail(cli, found)
   const done = await act(found.directory)

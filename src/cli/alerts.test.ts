@@ -1,18 +1,18 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { LEGS, troubled } from '../../test/faces/alert-situation.ts'
+import { alertingWithProblems, LEGS } from '../../test/faces/alert-situation.ts'
 import { run } from '../../test/faces/command-line.ts'
 import type { FakeAlerting } from '../../test/faces/fake-alerting.ts'
-import { type Serving, serving } from '../../test/faces/serving.ts'
-import { alertReport, alerts, deliveries, drill, legsAnswer, silences } from '../api/alerts.ts'
+import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
+import { alertReport, alerts, channelTestResponse, deliveries, drill, silences } from '../api/alerts.ts'
 
-let served: Serving
+let served: TestServer
 let alerting: FakeAlerting
 beforeAll(async () => {
-  served = await serving()
+  served = await startTestServer()
 })
 afterAll(() => served.close())
 beforeEach(() => {
-  alerting = troubled()
+  alerting = alertingWithProblems()
   served.daemon.alerting = alerting
 })
 
@@ -135,7 +135,7 @@ describe('alerts', () => {
       code: 0,
       out: expect.stringContaining('All 2 accepted the message.'),
     })
-    expect(legsAnswer.parse(await json('test')).ok).toBe(true)
+    expect(channelTestResponse.parse(await json('test')).ok).toBe(true)
     expect(await ask('test', '--channel', 'pager')).toMatchObject({
       code: 1,
       err: 'No channel called pager is configured. Configured channels: phone, chat, console.\n',

@@ -3,17 +3,17 @@ import { durationOf } from './arguments.ts'
 import { type Cli, fail } from './cli.ts'
 import { clientOf, type Reply } from './client.ts'
 import type { Exit } from './exit-codes.ts'
-import { spelled } from './names.ts'
-import { who } from './orders.ts'
-import { alertsTable, deadLettersTable, legsTable, renderAlert, silencesTable } from './render/alerts.ts'
+import { canonicalName } from './names.ts'
+import { requesterName } from './orders.ts'
+import { alertsTable, deadLettersTable, drillResultsTable, renderAlert, silencesTable } from './render/alerts.ts'
 import { type Canvas, canvasOf } from './text/canvas.ts'
-import { tame } from './text/paint.ts'
+import { sanitizeLine } from './text/paint.ts'
 
-type Shown = { readonly json?: boolean }
+type OutputOptions = { readonly json?: boolean }
 
 export async function listAlerts(
   cli: Cli,
-  options: Shown & { readonly all?: boolean; readonly limit: number },
+  options: OutputOptions & { readonly all?: boolean; readonly limit: number },
 ): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
@@ -25,14 +25,14 @@ export async function listAlerts(
   })
 }
 
-export async function showAlert(cli: Cli, id: number, options: Shown): Promise<Exit> {
+export async function showAlert(cli: Cli, id: number, options: OutputOptions): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('alert', { id })
   return show(cli, reply, options, renderAlert)
 }
 
-export async function listSilences(cli: Cli, options: Shown): Promise<Exit> {
+export async function listSilences(cli: Cli, options: OutputOptions): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   return show(cli, await found.client.call('silences'), options, ({ silences }, canvas) =>
@@ -40,14 +40,14 @@ export async function listSilences(cli: Cli, options: Shown): Promise<Exit> {
   )
 }
 
-export async function listDead(
+export async function listDeadLetters(
   cli: Cli,
-  options: Shown & { readonly channel?: string; readonly limit: number },
+  options: OutputOptions & { readonly channel?: string; readonly limit: number },
 ): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   const { limit } = options
-  const channel = await spelled(found.client, 'channel', options.channel)
+  const channel = await canonicalName(found.client, 'channel', options.channel)
   const query = { state: 'dead', channel, limit }
   return show(cli, await found.client.call('deliveries', { query }), options, ({ deliveries }, canvas) =>
     deliveries.length === 0 ? 'There are no dead letters.' : deadLettersTable(deliveries, canvas).join('\n'),
@@ -57,7 +57,7 @@ export async function listDead(
 function show<Value>(
   cli: Cli,
   reply: Reply<Value>,
-  { json }: Shown,
+  { json }: OutputOptions,
   render: (value: Value, canvas: Canvas) => string,
 ): Exit {
   if (!reply.ok) return fail(cli, reply)
@@ -66,14 +66,14 @@ function show<Value>(
   return 'ok'
 }
 
-type Answer = { readonly ok: boolean; readonly sentence: string }
+type ActionResult = { readonly ok: boolean; readonly sentence: string }
 
 export async function acknowledge(cli: Cli, id: number, options: { readonly comment?: string }): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   return printAnswer(
     cli,
-    await found.client.call('acknowledge', { id, body: { by: who(cli.env), comment: options.comment } }),
+    await found.client.call('acknowledge', { id, body: { by: requesterName(cli.env), comment: options.comment } }),
   )
 }
 
@@ -86,7 +86,7 @@ export async function silence(
   if (!lasting.ok) return fail(cli, lasting)
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const body = { by: who(cli.env), matchers, forMs: lasting.ms, comment: options.comment }
+  const body = { by: requesterName(cli.env), matchers, forMs: lasting.ms, comment: options.comment }
   const reply = await found.client.call('silence', { body })
   const id = reply.ok && reply.value.ok ? reply.value.id : undefined
   return printAnswer(cli, reply, id === undefined ? '' : ` \`alerts unsilence ${id}\` ends it.`)
@@ -95,7 +95,7 @@ export async function silence(
 export async function unsilence(cli: Cli, id: number): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  return printAnswer(cli, await found.client.call('endSilence', { id, body: { by: who(cli.env) } }))
+  return printAnswer(cli, await found.client.call('endSilence', { id, body: { by: requesterName(cli.env) } }))
 }
 
 export async function replay(
@@ -110,16 +110,16 @@ export async function replay(
   }
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const named = await spelled(found.client, 'channel', channel)
-  const body = { by: who(cli.env), channel: named, ids: ids.length > 0 ? ids : undefined }
+  const named = await canonicalName(found.client, 'channel', channel)
+  const body = { by: requesterName(cli.env), channel: named, ids: ids.length > 0 ? ids : undefined }
   return printAnswer(cli, await found.client.call('replay', { body }))
 }
 
 /** Prints the watchdog's response. It is sanitized because it may contain untrusted text, such as an alert name. */
-function printAnswer(cli: Cli, reply: Reply<Answer>, more = ''): Exit {
+function printAnswer(cli: Cli, reply: Reply<ActionResult>, more = ''): Exit {
   if (!reply.ok) return fail(cli, reply)
-  if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${tame(reply.value.sentence)}` })
-  cli.terminal.out(`${tame(reply.value.sentence)}${more}`)
+  if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${sanitizeLine(reply.value.sentence)}` })
+  cli.terminal.out(`${sanitizeLine(reply.value.sentence)}${more}`)
   return 'ok'
 }
 
@@ -128,30 +128,30 @@ type Options = { readonly channel?: string; readonly json?: boolean }
 /**
  * The timeout is long because Alertmanager waits for its group interval and rate-limited channels queue their messages.
  */
-const PATIENCE_MS = 15 * 60_000
+const DRILL_TIMEOUT_MS = 15 * 60_000
 
 export async function testChannels(cli: Cli, options: Options): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   const { json } = options
-  const channel = await spelled(found.client, 'channel', options.channel)
-  const reply = await found.client.call('testChannels', { body: { channel }, timeoutMs: PATIENCE_MS })
-  return printLegs(cli, reply, json, 'accepted the message')
+  const channel = await canonicalName(found.client, 'channel', options.channel)
+  const reply = await found.client.call('testChannels', { body: { channel }, timeoutMs: DRILL_TIMEOUT_MS })
+  return printChannelResults(cli, reply, json, 'accepted the message')
 }
 
 export async function drill(cli: Cli, options: Options): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   const { json } = options
-  const channel = await spelled(found.client, 'channel', options.channel)
+  const channel = await canonicalName(found.client, 'channel', options.channel)
   if (cli.terminal.interactive && json !== true) {
     cli.terminal.err('Sending the test alert. Through Alertmanager this takes a few minutes.')
   }
-  const reply = await found.client.call('drill', { body: { channel }, timeoutMs: PATIENCE_MS })
-  return printLegs(cli, reply, json, 'worked')
+  const reply = await found.client.call('drill', { body: { channel }, timeoutMs: DRILL_TIMEOUT_MS })
+  return printChannelResults(cli, reply, json, 'worked')
 }
 
-function printLegs(
+function printChannelResults(
   cli: Cli,
   reply: Reply<{ readonly ok: boolean; readonly legs: readonly DrillLeg[] }>,
   json: boolean | undefined,
@@ -166,7 +166,7 @@ function printLegs(
     const all = legs.length === 1 ? 'The channel' : `All ${legs.length}`
     const sum = failed === 0 ? `${all} ${success}.` : `${failed} of ${legs.length} failed.`
     const canvas = canvasOf(terminal)
-    terminal.out([...legsTable(legs, canvas), '', canvas.paint(ok ? 'green' : 'red', sum)].join('\n'))
+    terminal.out([...drillResultsTable(legs, canvas), '', canvas.paint(ok ? 'green' : 'red', sum)].join('\n'))
   }
   return ok ? 'ok' : 'no'
 }

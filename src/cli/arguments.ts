@@ -1,17 +1,17 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { nearest } from '../config/problems/nearest.ts'
+import { closestMatch } from '../config/problems/nearest.ts'
 import type { Calendar } from '../core/history/calendar.ts'
 import type { Failure, Result } from '../core/result.ts'
 import type { Exit } from './exit-codes.ts'
 
 const MAX_MS = 366 * 86_400_000
 
-type Parsed = Result<{ ms: number }, Failure<{ exit: Exit }>>
+type ParsedDuration = Result<{ ms: number }, Failure<{ exit: Exit }>>
 
 /**
  * Parses a duration option such as `2h` into milliseconds. The parser is imported lazily because zod is slow to load.
  */
-export async function durationOf(option: string, text: string): Promise<Parsed> {
+export async function durationOf(option: string, text: string): Promise<ParsedDuration> {
   const { parseDuration } = await import('../config/values.ts')
   const ms = parseDuration(text)
   if (ms !== undefined && ms >= 1000 && ms <= MAX_MS) return { ok: true, ms: Math.round(ms) }
@@ -55,11 +55,11 @@ export const localCalendar: Calendar = {
  * Makes the default subcommand of a group (such as `outlets list`) report an extra word as an unknown command.
  * Otherwise commander would report a misspelled subcommand as "too many arguments".
  */
-export function refuseWords(group: Command, byDefault: Command): Command {
+export function rejectUnknownSubcommands(group: Command, byDefault: Command): Command {
   return byDefault.allowExcessArguments().hook('preAction', ({ args }) => {
     const [word] = args
     if (word === undefined) return
-    const near = nearest(
+    const near = closestMatch(
       word,
       group.commands.map((each) => each.name()),
     )

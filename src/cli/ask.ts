@@ -1,5 +1,5 @@
 import { createInterface } from 'node:readline'
-import { visible } from '../core/visible.ts'
+import { escapeInvisible } from '../core/visible.ts'
 
 /** Asks a yes/no question, and returns true only for an explicit yes. */
 export async function askYes(question: string): Promise<boolean> {
@@ -12,7 +12,7 @@ export function askLine(question: string): Promise<string> {
   return new Promise((resolve) => {
     lines.once('close', () => resolve(''))
     lines.once('SIGINT', () => lines.close())
-    lines.question(`${visible(question)} `, (answer) => {
+    lines.question(`${escapeInvisible(question)} `, (answer) => {
       resolve(answer.trim())
       lines.close()
     })
@@ -24,7 +24,7 @@ export function askSecret(question: string): Promise<string | undefined> {
   const { stdin, stderr } = process
   // Turn off echo before prompting, so that input typed immediately is not shown.
   stdin.setRawMode(true)
-  stderr.write(`${visible(question)}: `)
+  stderr.write(`${escapeInvisible(question)}: `)
   stdin.setEncoding('utf8')
   stdin.resume()
   return new Promise((resolve) => {

@@ -7,7 +7,7 @@ import type { CliFailure } from './client.ts'
  * Selects one of this user's running labs, either the first or the one given by `--lab`. A lab directory created by
  * another user is reported but never contacted, because it could impersonate the real watchdog.
  */
-export async function chosenLab(
+export async function selectLab(
   cli: Cli,
   socketOf: (paths: LabPaths) => string,
 ): Promise<Result<{ paths: LabPaths }, CliFailure>> {

@@ -47,23 +47,23 @@ export class Client {
     if (!answer.ok) return answer
     const { status, text } = answer.value
     const body = parseJson(text)
-    if (body === undefined) return this.#stranger('its response is not JSON')
-    if (status >= 400 && !('noWith' in route && route.noWith === status)) return this.#refused(status, body)
+    if (body === undefined) return this.#incompatibleServer('its response is not JSON')
+    if (status >= 400 && !('noWith' in route && route.noWith === status)) return this.#errorResponse(status, body)
     const parsed = route.answer.safeParse(withBothNames(name, body))
     // The schema drops the former names, which `--json` must still print.
     if (parsed.success) return { ok: true, value: withBothNames(name, parsed.data) as AnswerOf<Name> }
     const issue = parsed.error.issues[0]
-    return this.#stranger(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'unexpected response'}`)
+    return this.#incompatibleServer(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'unexpected response'}`)
   }
 
-  #refused(status: number, body: unknown): CliFailure {
+  #errorResponse(status: number, body: unknown): CliFailure {
     const error = apiError.safeParse(body)
-    if (!error.success) return this.#stranger(`it returned status ${status}`)
+    if (!error.success) return this.#incompatibleServer(`it returned status ${status}`)
     const exit = status === 503 ? 'unavailable' : status >= 500 ? 'software' : 'no'
     return { ok: false, exit, sentence: error.data.error.sentence }
   }
 
-  #stranger(what: string): CliFailure {
+  #incompatibleServer(what: string): CliFailure {
     const sentence = `The program on ${this.path} is not compatible with this version (${what}): restart the watchdog after an update.`
     return { ok: false, exit: 'protocol', sentence }
   }
@@ -75,7 +75,7 @@ export class Client {
     const end = await exchange(open, { body, timeoutMs: options.timeoutMs ?? TIMEOUT_MS, maxBytes: MAX_ANSWER_BYTES })
     if (end.ok) return { ok: true, value: { status: end.incoming.statusCode ?? 0, text: end.text } }
     const code = end.cause === 'timeout' ? 'ETIMEDOUT' : end.cause === 'too-large' ? 'EMSGSIZE' : end.detail
-    return notReached(this.path, { code, message: end.cause })
+    return connectionFailure(this.path, { code, message: end.cause })
   }
 }
 
@@ -99,7 +99,7 @@ export async function clientOf(cli: Cli, withLab = true): Promise<Result<{ clien
 }
 
 /** Turns a connection error on the control socket into a message for the user. */
-export function notReached(path: string, error: { code?: string; message: string }): CliFailure {
+export function connectionFailure(path: string, error: { code?: string; message: string }): CliFailure {
   switch (error.code) {
     case 'ENOENT':
     case 'ECONNREFUSED':
@@ -149,12 +149,12 @@ type StateDirectory = Result<{ directory: string }, CliFailure>
 export async function stateDirectory(cli: Cli, withLab = true): Promise<StateDirectory> {
   const { stateDirectory: given, config, lab } = cli.globals()
   if (given !== undefined) return { ok: true, directory: resolve(given) }
-  if (lab !== undefined && withLab) return ofLab(cli)
+  if (lab !== undefined && withLab) return labStateDirectory(cli)
   const { existsSync } = await import('node:fs')
-  const { locateFile, USUAL_STATE_DIRECTORY } = await import('../config/locate.ts')
+  const { locateFile, DEFAULT_STATE_DIRECTORY: USUAL_STATE_DIRECTORY } = await import('../config/locate.ts')
   const located = locateFile(config, cli.env, existsSync)
   if (located.how !== 'none') {
-    const read = await fromFile(located.file)
+    const read = await readStateDirectory(located.file)
     if ('directory' in read && read.directory !== undefined) return { ok: true, directory: read.directory }
     if ('sentence' in read && located.how === 'named') {
       return { ok: false, exit: 'configuration', sentence: read.sentence }
@@ -167,18 +167,18 @@ export async function stateDirectory(cli: Cli, withLab = true): Promise<StateDir
     return { ok: true, directory: USUAL_STATE_DIRECTORY }
   }
   if (!withLab) return { ok: true, directory: USUAL_STATE_DIRECTORY }
-  const found = await ofLab(cli)
+  const found = await labStateDirectory(cli)
   return found.ok ? found : { ok: true, directory: USUAL_STATE_DIRECTORY }
 }
 
-async function ofLab(cli: Cli): Promise<StateDirectory> {
-  const { chosenLab } = await import('./chosen-lab.ts')
+async function labStateDirectory(cli: Cli): Promise<StateDirectory> {
+  const { selectLab: chosenLab } = await import('./chosen-lab.ts')
   const found = await chosenLab(cli, ({ state }) => join(state, SOCKET_NAME))
   return found.ok ? { ok: true, directory: found.paths.state } : found
 }
 
 /** Reads only `stateDirectory` from the file, so that errors elsewhere in it do not prevent reaching the watchdog. */
-async function fromFile(file: string): Promise<{ directory: string | undefined } | { sentence: string }> {
+async function readStateDirectory(file: string): Promise<{ directory: string | undefined } | { sentence: string }> {
   const { readFileSync } = await import('node:fs')
   const { decodeText } = await import('../config/saved-text.ts')
   let text: string
@@ -193,7 +193,7 @@ async function fromFile(file: string): Promise<{ directory: string | undefined }
   const { parseDocument } = await import('yaml')
   const written = parseDocument(text)
   // Like the watchdog, retry with normalized text if the file is not valid YAML.
-  const { asSeen } = await import('../config/slips/as-seen.ts')
+  const { normalizePastedText: asSeen } = await import('../config/slips/as-seen.ts')
   const value = (written.errors.length === 0 ? written : parseDocument(asSeen(text))).get('stateDirectory')
   return { directory: typeof value === 'string' && value !== '' ? resolve(dirname(file), value) : undefined }
 }

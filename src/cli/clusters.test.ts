@@ -2,13 +2,13 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { cutOffViews, healthyViews } from '../../test/faces/cluster-situation.ts'
 import { run } from '../../test/faces/command-line.ts'
 import { FakeCluster } from '../../test/faces/fake-cluster.ts'
-import { type Serving, serving } from '../../test/faces/serving.ts'
+import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import type { HistoryPoint } from '../ports/cluster.ts'
 
-let served: Serving
+let served: TestServer
 let cluster: FakeCluster
 beforeAll(async () => {
-  served = await serving()
+  served = await startTestServer()
 })
 afterAll(() => served.close())
 beforeEach(() => {

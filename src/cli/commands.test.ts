@@ -6,21 +6,21 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { run } from '../../test/faces/command-line.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
-import { type Serving, serving } from '../../test/faces/serving.ts'
-import { calm, cycling } from '../../test/faces/situation.ts'
+import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
+import { healthySiteState, powerCyclingState } from '../../test/faces/situation.ts'
 import { events as eventsSchema } from '../api/events.ts'
 import { outlets } from '../api/power.ts'
 import { hostReport, status } from '../api/status.ts'
 
-let served: Serving
+let served: TestServer
 let daemon: FakeDaemon
 beforeAll(async () => {
-  daemon = new FakeDaemon(cycling())
-  served = await serving(daemon)
+  daemon = new FakeDaemon(powerCyclingState())
+  served = await startTestServer(daemon)
 })
 afterAll(() => served.close())
 beforeEach(() => {
-  daemon.current = cycling()
+  daemon.current = powerCyclingState()
   daemon.orders.length = 0
   daemon.answer = () => ({ ok: true, code: 'done', sentence: 'Recorded.' })
 })
@@ -77,7 +77,7 @@ describe('commands that read', () => {
     const cut = await ask('uninstall-check')
     expect(cut.code).toBe(1)
     expect(cut.out).toContain('Outlet strip/1 is off, and the watchdog has yet to turn it on.')
-    daemon.current = calm()
+    daemon.current = healthySiteState()
     expect(await ask('uninstall-check')).toMatchObject({ code: 0, err: '' })
   })
 })

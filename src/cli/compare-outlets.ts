@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { parseSituation } from '../api/situation.ts'
 import { SOCKET_NAME } from '../api/socket-name.ts'
-import { REGISTRIES, registered } from '../app/registry.ts'
+import { lookUpDriver, REGISTRIES } from '../app/registry.ts'
 import type { Configuration, PowerDeviceConfiguration } from '../config/configuration.ts'
 import { toPolicy } from '../config/policy.ts'
-import { type OutletFacts, outletDoubts, remedyFor } from '../core/power/outlet-doubts.ts'
+import { type OutletFacts, outletConflicts, remedyFor } from '../core/power/outlet-doubts.ts'
 import { outletFaults } from '../core/power/outlet-faults.ts'
 import { outletKey } from '../core/state/features/power.ts'
 import { policyIndex } from '../core/state/policy-index.ts'
@@ -14,9 +14,9 @@ import type { DeviceIdentity, PowerDevice } from '../ports/power-device.ts'
 import { openOffline } from '../store/offline.ts'
 import { Client } from './client.ts'
 
-const ASKING_MS = 20_000
+const QUERY_TIMEOUT_MS = 20_000
 
-export type Compared = {
+export type OutletComparison = {
   readonly doubts: readonly { readonly code: string; readonly sentence: string; readonly remedy: string }[]
   /** One message for each device that could not be compared, with the reason. */
   readonly unheard: readonly string[]
@@ -26,16 +26,16 @@ export type Compared = {
  * Compares the outlet names reported by the power devices with the configuration. Devices are contacted only if
  * `asksDevices` is set. Otherwise the names come from the watchdog's state.
  */
-export async function compareOutlets(configuration: Configuration, asksDevices: boolean): Promise<Compared> {
+export async function compareOutlets(configuration: Configuration, asksDevices: boolean): Promise<OutletComparison> {
   const policy = toPolicy(configuration)
-  const heard = await heardBefore(configuration.stateDirectory)
+  const heard = await loadStoredFacts(configuration.stateDirectory)
   const pins: Record<string, Pin> = { ...heard.pins }
   const unheard: string[] = []
-  const faults: Compared['doubts'][number][] = []
+  const faults: OutletComparison['doubts'][number][] = []
   for (const device of configuration.powerDevices) {
     const feeding = feedingOutlets(policy, device.name)
     if (feeding.length === 0) continue
-    const asked = asksDevices ? await ask(device, feeding) : undefined
+    const asked = asksDevices ? await queryDevice(device, feeding) : undefined
     if (typeof asked === 'object') {
       pins[device.name] = asked.pin
       for (const reading of asked.outlets) {
@@ -44,25 +44,26 @@ export async function compareOutlets(configuration: Configuration, asksDevices: 
         if (host !== undefined) faults.push(...outletFaults(ref, host.name, reading))
       }
     } else if (asked !== undefined) unheard.push(asked)
-    else if (pins[device.name] === undefined && (await create(device)).listsAll === true) unheard.push(notAsked(device))
+    else if (pins[device.name] === undefined && (await createDevice(device)).listsAll === true)
+      unheard.push(notComparedMessage(device))
   }
   const facts: OutletFacts = { policy, pins, hosts: heard.hosts }
   const doubts = policy.hosts.flatMap((host) =>
-    outletDoubts(facts, host).map(({ code, sentence }) => ({ code, sentence, remedy: remedyFor(code, host.name) })),
+    outletConflicts(facts, host).map(({ code, sentence }) => ({ code, sentence, remedy: remedyFor(code, host.name) })),
   )
   return { doubts: [...doubts, ...faults], unheard }
 }
 
-function create({ name, driver, settings }: PowerDeviceConfiguration): Promise<PowerDevice> {
-  return registered(REGISTRIES.drivers, driver).create(name, settings)
+function createDevice({ name, driver, settings }: PowerDeviceConfiguration): Promise<PowerDevice> {
+  return lookUpDriver(REGISTRIES.drivers, driver).create(name, settings)
 }
 
-function notAsked({ name }: PowerDeviceConfiguration): string {
+function notComparedMessage({ name }: PowerDeviceConfiguration): string {
   return `The outlets of ${name} have not been compared with the device yet: run \`config check --devices\`. Kasa and Shelly outlets count from 0.`
 }
 
 /** Returns the pins and hosts from the running watchdog or its stored state. Both are empty if neither can be read. */
-async function heardBefore(directory: string): Promise<Pick<OutletFacts, 'pins' | 'hosts'>> {
+async function loadStoredFacts(directory: string): Promise<Pick<OutletFacts, 'pins' | 'hosts'>> {
   const reply = await new Client(join(directory, SOCKET_NAME)).call('export')
   const exported = reply.ok ? parseSituation(reply.value) : undefined
   if (exported?.ok === true) return exported.situation.state
@@ -76,10 +77,10 @@ async function heardBefore(directory: string): Promise<Pick<OutletFacts, 'pins' 
  * Queries a device, and returns its identity as a pin together with its outlets. On failure it returns the error
  * message.
  */
-async function ask(configuration: PowerDeviceConfiguration, feeding: readonly string[]) {
-  const device = await create(configuration)
-  const found = await device.identify(AbortSignal.timeout(ASKING_MS))
-  const signal = AbortSignal.timeout(ASKING_MS + configuration.slowestCommandMs)
+async function queryDevice(configuration: PowerDeviceConfiguration, feeding: readonly string[]) {
+  const device = await createDevice(configuration)
+  const found = await device.identify(AbortSignal.timeout(QUERY_TIMEOUT_MS))
+  const signal = AbortSignal.timeout(QUERY_TIMEOUT_MS + configuration.slowestCommandMs)
   const outlets = found.ok ? await withUnlisted(device, found.value.outlets, feeding, signal) : []
   await device.close()
   return found.ok ? { pin: pinOf(device.name, found.value, device.listsAll === true), outlets } : found.error.sentence

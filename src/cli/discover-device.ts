@@ -6,9 +6,9 @@ import type { Result } from '../core/result.ts'
 import type {
   DeviceError,
   DeviceIdentity,
+  DeviceOutcome,
   DeviceSetup,
-  Inspected,
-  Outcome,
+  InspectedDevice,
   PowerDriver,
   SectionKey,
   SetupTarget,
@@ -24,28 +24,31 @@ export type DeviceOptions = {
   readonly set?: readonly string[]
 }
 
-type Kind = { readonly driver: PowerDriver; readonly setup: DeviceSetup }
+type DriverWithSetup = { readonly driver: PowerDriver; readonly setup: DeviceSetup }
 
-export type DeviceFound = Result<Kind & { identity: Inspected; section: readonly SectionKey[] }, CliFailure>
+export type DeviceFound = Result<
+  DriverWithSetup & { identity: InspectedDevice; section: readonly SectionKey[] },
+  CliFailure
+>
 
 const DEFAULT_DRIVER = 'kasa'
 
-const usage = (sentence: string): CliFailure => ({ ok: false, exit: 'usage', sentence })
+const usageError = (sentence: string): CliFailure => ({ ok: false, exit: 'usage', sentence })
 
 /** Returns the driver that `--driver` names, with its setup module loaded. */
-export async function kindOf(name: string): Promise<Result<Kind, CliFailure>> {
+export async function loadDriver(name: string): Promise<Result<DriverWithSetup, CliFailure>> {
   const drivers = Object.values(REGISTRIES.drivers)
   const driver = drivers.find((each) => each.driver === name)
   if (driver?.setup !== undefined) return { ok: true, driver, setup: await driver.setup() }
-  if (driver !== undefined) return usage(`A ${name} device is configured by hand: see docs/power-devices.md.`)
+  if (driver !== undefined) return usageError(`A ${name} device is configured by hand: see docs/power-devices.md.`)
   const known = drivers.filter(({ setup }) => setup !== undefined).map((each) => each.driver)
-  return usage(`--driver ${name}: one of ${known.join(', ')} is expected.`)
+  return usageError(`--driver ${name}: one of ${known.join(', ')} is expected.`)
 }
 
 /** Identifies one device. The secret comes from the driver's environment variable or from a prompt. */
 export async function discoverDevice(cli: Cli, address: string, options: DeviceOptions): Promise<DeviceFound> {
-  if (/^(?:\w+:\/\/[^/]*|[^/@]*:[^/]*)@/.test(address)) return usage('The address must not contain a login.')
-  const kind = await kindOf(options.driver ?? DEFAULT_DRIVER)
+  if (/^(?:\w+:\/\/[^/]*|[^/@]*:[^/]*)@/.test(address)) return usageError('The address must not contain a login.')
+  const kind = await loadDriver(options.driver ?? DEFAULT_DRIVER)
   if (!kind.ok) return kind
   const given = overridesOf(options)
   if (!given.ok) return given
@@ -57,8 +60,8 @@ export async function discoverDevice(cli: Cli, address: string, options: DeviceO
   const needsSecret = login.needed === 'always' || username !== undefined || (isOnDemand && process.env[login.variable])
   const askWithSecret = async () =>
     (await promptForSecret(cli, login, username ?? address)) ??
-    ask(kind, { ...target, secret: { env: login.variable } })
-  const found = await (needsSecret && !hasOwnSecret ? askWithSecret() : ask(kind, target))
+    inspectDevice(kind, { ...target, secret: { env: login.variable } })
+  const found = await (needsSecret && !hasOwnSecret ? askWithSecret() : inspectDevice(kind, target))
   if (found.ok) return found
   if (found.exit === 'unavailable' && options.driver === undefined) {
     return withHint(found, 'If it is not a Kasa or Tapo device, name its kind with --driver.')
@@ -77,7 +80,8 @@ function overridesOf({ set = [], legacyPort }: DeviceOptions): Result<Pick<Setup
     const [, key, text = ''] = /^([a-z][A-Za-z]*)=(.+)$/s.exec(pair) ?? []
     const value = yamlValue(text)
     // The error does not quote the argument, because it may be a misplaced secret.
-    if (key === undefined || value === undefined) return usage('--set: KEY=VALUE is expected, with the value in YAML.')
+    if (key === undefined || value === undefined)
+      return usageError('--set: KEY=VALUE is expected, with the value in YAML.')
     overrides[key] = value
   }
   return { ok: true, overrides }
@@ -92,26 +96,26 @@ function yamlValue(text: string): unknown {
   }
 }
 
-async function ask({ driver, setup }: Kind, target: SetupTarget): Promise<DeviceFound> {
+async function inspectDevice({ driver, setup }: DriverWithSetup, target: SetupTarget): Promise<DeviceFound> {
   const own = await setup.section(target)
-  if (!own.ok) return own.error.code === 'not-supported' ? usage(own.error.sentence) : failureOf(own.error)
+  if (!own.ok) return own.error.code === 'not-supported' ? usageError(own.error.sentence) : failureOf(own.error)
   const section = [
     ...own.value.filter(({ key }) => !Object.hasOwn(target.overrides, key)),
     ...Object.entries(target.overrides).map(([key, value]) => ({
       key,
-      value: overridden(own.value.find((each) => each.key === key)?.value, value),
+      value: applyOverride(own.value.find((each) => each.key === key)?.value, value),
     })),
   ]
   const written = section.flatMap(({ key, value }) => (value === undefined ? [] : [[key, value]]))
   const parsed = (setup.hubSchema ?? driver.schema).safeParse(Object.fromEntries(written))
   if (!parsed.success) {
     const problems = parsed.error.issues.map(({ path, message }) => [...path, message].join(': '))
-    return usage(`These settings do not fit the ${driver.driver} driver: ${problems.join('; ')}.`)
+    return usageError(`These settings do not fit the ${driver.driver} driver: ${problems.join('; ')}.`)
   }
   const settings = parsed.data
   const missing = missingSecret(settings)
-  if (missing !== undefined) return usage(`The ${setup.login.secret} is missing: ${missing}.`)
-  const seen = await (setup.inspect?.(settings) ?? read({ driver, setup }, settings))
+  if (missing !== undefined) return usageError(`The ${setup.login.secret} is missing: ${missing}.`)
+  const seen = await (setup.inspect?.(settings) ?? readIdentity({ driver, setup }, settings))
   return seen.ok ? { ok: true, driver, setup, identity: seen.value, section } : failureOf(seen.error)
 }
 
@@ -119,7 +123,7 @@ async function ask({ driver, setup }: Kind, target: SetupTarget): Promise<Device
  * Applies a `--set` value. Maps such as a fence agent's options are merged. Secret references and other values are
  * replaced.
  */
-function overridden(own: unknown, given: unknown): unknown {
+function applyOverride(own: unknown, given: unknown): unknown {
   return isRecord(own) && !('env' in own) && isRecord(given) ? { ...own, ...given } : given
 }
 
@@ -133,7 +137,10 @@ function missingSecret(settings: unknown): string | undefined {
   }
 }
 
-async function read({ driver, setup }: Kind, settings: unknown): Promise<Outcome<DeviceIdentity>> {
+async function readIdentity(
+  { driver, setup }: DriverWithSetup,
+  settings: unknown,
+): Promise<DeviceOutcome<DeviceIdentity>> {
   const device = await driver.create(setup.name, settings)
   return device.identify(new AbortController().signal).finally(() => device.close())
 }
@@ -146,10 +153,11 @@ function failureOf({ code, sentence }: DeviceError): CliFailure {
 async function promptForSecret(cli: Cli, login: DeviceSetup['login'], owner: string): Promise<CliFailure | undefined> {
   const { variable, secret } = login
   if (process.env[variable]) return undefined
-  if (!cli.terminal.canAsk) return usage(`Cannot prompt for the ${secret} without a terminal: set ${variable}.`)
+  if (!cli.terminal.canAsk) return usageError(`Cannot prompt for the ${secret} without a terminal: set ${variable}.`)
   const { askSecret } = await import('./ask.ts')
   const typed = await askSecret(`${secret === 'token' ? 'Token' : 'Password'} of ${owner}`)
-  if (typed === undefined || typed === '') return usage(`No ${secret} was entered, so the device was not contacted.`)
+  if (typed === undefined || typed === '')
+    return usageError(`No ${secret} was entered, so the device was not contacted.`)
   process.env[variable] = typed
   return undefined
 }

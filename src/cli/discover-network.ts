@@ -3,23 +3,23 @@ import { REGISTRIES } from '../app/registry.ts'
 import type { Result } from '../core/result.ts'
 import type { FoundDevice, SearchedNetwork } from '../ports/power-device.ts'
 import type { CliFailure } from './client.ts'
-import { kindOf } from './discover-device.ts'
+import { loadDriver } from './discover-device.ts'
 
-type Listed = FoundDevice & { readonly driver: string }
+type DiscoveredDevice = FoundDevice & { readonly driver: string }
 
-export type NetworkFound = Result<{ devices: readonly Listed[]; troubles: readonly string[] }, CliFailure>
+export type NetworkDiscovery = Result<{ devices: readonly DiscoveredDevice[]; troubles: readonly string[] }, CliFailure>
 
 const MDNS = { address: '224.0.0.251', port: 5353 }
 const SSDP = { address: '239.255.255.250', port: 1900 }
 
 /** Lets every driver, or `only` one, search all networks at once. A search that fails does not stop the others. */
-export async function discoverNetwork(networks: readonly SearchedNetwork[], only?: string): Promise<NetworkFound> {
-  const kind = only === undefined ? undefined : await kindOf(only)
+export async function discoverNetwork(networks: readonly SearchedNetwork[], only?: string): Promise<NetworkDiscovery> {
+  const kind = only === undefined ? undefined : await loadDriver(only)
   if (kind?.ok === false) return kind
   if (kind !== undefined && kind.setup.search === undefined) {
     return { ok: false, exit: 'usage', sentence: `The ${only} driver cannot search the network: give an address.` }
   }
-  const devices = new Map<string, Listed>()
+  const devices = new Map<string, DiscoveredDevice>()
   const troubles = new Set<string>()
   const drivers = kind === undefined ? Object.values(REGISTRIES.drivers) : [kind.driver]
   const searches = drivers.flatMap(({ driver, setup }) =>

@@ -4,7 +4,7 @@ import { withBothNames } from '../api/former-names.ts'
 import { ROUTES } from '../api/routes.ts'
 import { parseJson } from '../core/json.ts'
 import type { Result } from '../core/result.ts'
-import { addressOf, type CallOptions, type CliFailure, notReached } from './client.ts'
+import { addressOf, type CallOptions, type CliFailure, connectionFailure } from './client.ts'
 
 /** The connection is considered dead if nothing arrives for this long, not even a keep-alive. */
 const MAX_IDLE_MS = 45_000
@@ -29,7 +29,7 @@ export function readEvents(
       signal,
     })
     outgoing.on('timeout', () => outgoing.destroy(Object.assign(new Error('timeout'), { code: 'ETIMEDOUT' })))
-    outgoing.on('error', (error) => resolve(signal.aborted ? { ok: true } : notReached(socketPath, error)))
+    outgoing.on('error', (error) => resolve(signal.aborted ? { ok: true } : connectionFailure(socketPath, error)))
     outgoing.on('close', () => resolve({ ok: true }))
     receive(outgoing, handlers, resolve)
     outgoing.end()

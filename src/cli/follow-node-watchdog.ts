@@ -2,19 +2,19 @@ import { clockTime } from '../api/words/format.ts'
 import { type Cli, fail } from './cli.ts'
 import type { Client } from './client.ts'
 import type { Exit } from './exit-codes.ts'
-import { interruption, pause } from './interruption.ts'
-import { tame } from './text/paint.ts'
+import { interruptSignal, pause } from './interruption.ts'
+import { sanitizeLine } from './text/paint.ts'
 
 export type FollowedNode = { readonly node: string; readonly cluster?: string; readonly goal: 'armed' | 'disarmed' }
 
-const EVERY_MS = 500
+const POLL_INTERVAL_MS = 500
 
 /**
  * Prints each step of arming or disarming until it ends. The watchdog continues even if this command is interrupted.
  */
 export async function followNodeWatchdog(cli: Cli, client: Client, followed: FollowedNode): Promise<Exit> {
   const { node, cluster, goal } = followed
-  const stop = interruption()
+  const stop = interruptSignal()
   let lastId = 0
   let away = false
   while (!stop.aborted) {
@@ -26,21 +26,21 @@ export async function followNodeWatchdog(cli: Cli, client: Client, followed: Fol
       if ((steps.at(-1)?.id ?? 0) < lastId) lastId = 0
       for (const { id, at, sentence } of steps.filter((step) => step.id > lastId)) {
         lastId = id
-        cli.terminal.out(`${clockTime(at.at)}  ${tame(sentence)}`)
+        cli.terminal.out(`${clockTime(at.at)}  ${sanitizeLine(sentence)}`)
       }
-      if (!working) return end(cli, goal, request?.goal)
+      if (!working) return finalExit(cli, goal, request?.goal)
     } else if (!away) {
       away = true
       cli.terminal.err('The watchdog is not responding. Waiting for it: it continues the operation when it is back.')
     }
-    await pause(EVERY_MS, stop)
+    await pause(POLL_INTERVAL_MS, stop)
   }
   const sentence = `Stopped following; the watchdog continues the operation. \`proxmox-watchdog node-watchdog status ${node}\` shows its progress.`
   return fail(cli, { exit: 'interrupted', sentence })
 }
 
 /** Returns the exit status. If no request remains, the node's watchdog is armed. */
-function end(cli: Cli, goal: FollowedNode['goal'], reached: 'armed' | 'disarmed' | undefined): Exit {
+function finalExit(cli: Cli, goal: FollowedNode['goal'], reached: 'armed' | 'disarmed' | undefined): Exit {
   const now = reached ?? 'armed'
   if (now === goal) return 'ok'
   return fail(cli, { exit: 'failed', sentence: `The operation was abandoned: the node’s watchdog is ${now} again.` })

@@ -1,11 +1,11 @@
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
-import { troubled } from '../../test/faces/alert-situation.ts'
+import { alertingWithProblems } from '../../test/faces/alert-situation.ts'
 import { NOON } from '../../test/faces/clock.ts'
 import { run } from '../../test/faces/command-line.ts'
-import { call, type Serving, serving } from '../../test/faces/serving.ts'
-import { cycling } from '../../test/faces/situation.ts'
+import { call, startTestServer, type TestServer } from '../../test/faces/serving.ts'
+import { powerCyclingState } from '../../test/faces/situation.ts'
 import { onBattery, outageOf } from '../../test/faces/ups-situation.ts'
 import type { Event } from '../api/events.ts'
 import { FORMER_FIELDS } from '../api/former-names.ts'
@@ -15,13 +15,13 @@ import { readEvents } from './event-reader.ts'
 
 type Json = Record<string, unknown>
 
-let served: Serving
+let served: TestServer
 beforeAll(async () => {
-  served = await serving()
+  served = await startTestServer()
   const { daemon } = served
   const powerOutages = { live: outageOf({}), past: { ...outageOf({}), phase: 'over' as const } }
-  daemon.current = { ...onBattery(cycling()), powerOutages }
-  daemon.alerting = troubled()
+  daemon.current = { ...onBattery(powerCyclingState()), powerOutages }
+  daemon.alerting = alertingWithProblems()
   daemon.answer = () => ({ ok: true, code: 'cycling', sentence: 'Started.', intent: 'plan-9' })
   daemon.report('cycle-done', 'An earlier power cycle.', { intent: 'plan-1' })
   daemon.report('cycle-begun', 'This power cycle.', { intent: 'plan-9' })

@@ -1,15 +1,15 @@
 import { setTimeout } from 'node:timers/promises'
-import type { GuestWatchdogAnswer } from '../api/guest-watchdog.ts'
+import type { GuestWatchdogResponse } from '../api/guest-watchdog.ts'
 import type { GuestSystem, WatchdogAction } from '../core/state/features/guests.ts'
 import { askLine } from './ask.ts'
 import { type Cli, fail } from './cli.ts'
 import { type Client, clientOf } from './client.ts'
 import type { Exit } from './exit-codes.ts'
-import { who } from './orders.ts'
+import { requesterName } from './orders.ts'
 import { renderGuestWatchdog, renderSetup } from './render/guest-watchdog.ts'
 import { canvasOf } from './text/canvas.ts'
 
-export type Verb = 'status' | 'enable' | 'disable' | 'test'
+export type GuestWatchdogVerb = 'status' | 'enable' | 'disable' | 'test'
 
 type Options = {
   readonly cluster?: string
@@ -22,14 +22,19 @@ type Options = {
 
 /** The request may run several commands in the guest, each for up to a minute. */
 const TIMEOUT_MS = 240_000
-const FOLLOW_MS = 500
+const POLL_INTERVAL_MS = 500
 
-export async function runGuestWatchdog(cli: Cli, verb: Verb, guest: string, options: Options): Promise<Exit> {
+export async function runGuestWatchdog(
+  cli: Cli,
+  verb: GuestWatchdogVerb,
+  guest: string,
+  options: Options,
+): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   const { client } = found
   const { cluster, action, inside } = options
-  const body = { guest, cluster, action, inside, by: who(cli.env) }
+  const body = { guest, cluster, action, inside, by: requesterName(cli.env) }
   const reply = await (verb === 'enable' || verb === 'disable'
     ? client.call(`${verb}GuestWatchdog`, { body, timeoutMs: TIMEOUT_MS })
     : client.call('guestWatchdog', { query: { guest, cluster }, timeoutMs: TIMEOUT_MS }))
@@ -46,7 +51,7 @@ export async function runGuestWatchdog(cli: Cli, verb: Verb, guest: string, opti
   return 'ok'
 }
 
-async function test(cli: Cli, client: Client, status: GuestWatchdogAnswer, options: Options): Promise<Exit> {
+async function test(cli: Cli, client: Client, status: GuestWatchdogResponse, options: Options): Promise<Exit> {
   const { terminal } = cli
   const { guest, cluster, name, node, untestable } = status
   if (untestable !== undefined) return fail(cli, { exit: 'no', sentence: `${name} cannot be tested. ${untestable}` })
@@ -60,12 +65,12 @@ async function test(cli: Cli, client: Client, status: GuestWatchdogAnswer, optio
   }
   const confirm = options.confirm ?? (await askLine(`Type ${name} to continue:`))
   if (confirm !== name) return fail(cli, { exit: 'no', sentence: 'The name does not match. Nothing was done.' })
-  const body = { guest, cluster, confirm, by: who(cli.env) }
+  const body = { guest, cluster, confirm, by: requesterName(cli.env) }
   let reply = await client.call('testGuestWatchdog', { body, timeoutMs: TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply)
   terminal.err(reply.value.sentence)
   while (reply.ok && reply.value.state === 'running') {
-    await setTimeout(FOLLOW_MS)
+    await setTimeout(POLL_INTERVAL_MS)
     reply = await client.call('guestWatchdogTest', { query: { guest, cluster } })
   }
   if (!reply.ok) return fail(cli, { exit: 'unknownOutcome', sentence: `The result is unknown. ${reply.sentence}` })

@@ -4,7 +4,7 @@ import type { Exit } from './exit-codes.ts'
 import { type Canvas, canvasOf } from './text/canvas.ts'
 
 /** Returns a signal that aborts on the first SIGINT or SIGTERM. A second one terminates the process as usual. */
-export function interruption(): AbortSignal {
+export function interruptSignal(): AbortSignal {
   const stop = new AbortController()
   const abort = () => {
     process.removeListener('SIGINT', abort)
@@ -30,7 +30,7 @@ export function pause(ms: number, signal: AbortSignal): Promise<void> {
   })
 }
 
-const EVERY_MS = 1_000
+const REDRAW_INTERVAL_MS = 1_000
 
 /**
  * Redraws every second until interrupted. A terminal is updated in place. A pipe receives the output only when it
@@ -38,7 +38,7 @@ const EVERY_MS = 1_000
  */
 async function redraw(cli: Cli, draw: (canvas: Canvas) => Promise<string>): Promise<void> {
   const { terminal } = cli
-  const stop = interruption()
+  const stop = interruptSignal()
   let last: string | undefined
   if (terminal.interactive) terminal.screen()
   while (!stop.aborted) {
@@ -47,7 +47,7 @@ async function redraw(cli: Cli, draw: (canvas: Canvas) => Promise<string>): Prom
     if (terminal.interactive) terminal.screen(text)
     else if (text !== last) terminal.out(text)
     last = text
-    await pause(EVERY_MS, stop)
+    await pause(REDRAW_INTERVAL_MS, stop)
   }
 }
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { judgeFiles } from './journal/judge.ts'
+import { analyzeRebootFiles } from './journal/judge.ts'
 
 const RECORDED = join(import.meta.dirname, '../../test/golden/reboots')
 
@@ -130,7 +130,7 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }))
 async function judged(content: string | Buffer) {
   const file = join(directory, 'journal')
   writeFileSync(file, content)
-  return judgeFiles({ journal: file }, undefined)
+  return analyzeRebootFiles({ journal: file }, undefined)
 }
 async function causeOf(content: string | Buffer): Promise<string> {
   const found = await judged(content)
@@ -180,7 +180,7 @@ describe('a journal of many boots', () => {
     const names = ['recorded-mux-sigkill', 'recorded-clean-reboot'] as const
     writeFileSync(file, names.map((name) => written(name, FORMS.short as Form)).join(''))
     const why = async (boot?: number) => {
-      const found = await judgeFiles({ journal: file, ...(boot === undefined ? {} : { boot }) }, undefined)
+      const found = await analyzeRebootFiles({ journal: file, ...(boot === undefined ? {} : { boot }) }, undefined)
       return found.ok ? found.verdict.cause : found.sentence
     }
     expect(await why()).toBe('clean-reboot')
@@ -223,7 +223,8 @@ describe('an incomplete log', () => {
     const said = boot('recorded-powercut', 'prev.txt')
     const last = said.at(-1) as Said
     writeFileSync(file, said.map((each) => `${form(each, last, '')}\n`).join(''))
-    const judgedAfter = (ms: number) => judgeFiles({ journal: file }, undefined, new Date(last.at.getTime() + ms))
+    const judgedAfter = (ms: number) =>
+      analyzeRebootFiles({ journal: file }, undefined, new Date(last.at.getTime() + ms))
     expect(await judgedAfter(5_000)).toMatchObject({ ok: false, sentence: expect.stringContaining('is still running') })
     expect(await judgedAfter(300_000)).toMatchObject({ ok: true, verdict: { cause: 'abrupt-undetermined' } })
   })

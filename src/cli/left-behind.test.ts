@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { NOON } from '../../test/faces/clock.ts'
 import { run } from '../../test/faces/command-line.ts'
-import { cycling } from '../../test/faces/situation.ts'
+import { powerCyclingState } from '../../test/faces/situation.ts'
 import type { Change } from '../core/state/types.ts'
 import { breadcrumbsIn } from '../store/breadcrumbs.ts'
 import { openStore } from '../store/open.ts'
@@ -33,7 +33,7 @@ describe('uninstall-check without a watchdog', () => {
   })
 
   it('uninstall-check finds an interrupted power cycle in the stored state', async () => {
-    leave([{ collection: 'intents', key: 'plan-9', value: cycling().intents['plan-9'] }])
+    leave([{ collection: 'intents', key: 'plan-9', value: powerCyclingState().intents['plan-9'] }])
     const { code, out } = await check()
     expect(code).toBe(1)
     expect(out).toContain('The power cycle of pve2 was interrupted at outlet strip/1')

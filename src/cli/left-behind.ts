@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { Status } from '../api/status.ts'
-import { until } from '../api/words/format.ts'
+import { formatTimeUntil } from '../api/words/format.ts'
 import { outletName } from '../api/words/power.ts'
 import { append } from '../core/long-lists.ts'
 import type { Result } from '../core/result.ts'
@@ -11,10 +11,10 @@ import { openOffline } from '../store/offline.ts'
 import { stateFile } from '../store/state-directory.ts'
 import type { CliFailure } from './client.ts'
 
-export type Left = Result<{ things: readonly string[] }, CliFailure>
+export type Leftovers = Result<{ things: readonly string[] }, CliFailure>
 
 /** Lists the outlets that the running watchdog has turned off and the timers it has armed, one sentence each. */
-export function leftByDaemon(status: Status): Left {
+export function leftoversFromStatus(status: Status): Leftovers {
   const things = status.operations.map(
     (operation) => `A power ${operation.kind} of ${operation.target} is in progress.`,
   )
@@ -25,14 +25,16 @@ export function leftByDaemon(status: Status): Left {
       things.push(`Outlet ${name} is off at the request of ${outlet.offOnPurpose.by}: \`outlets on\` ends that.`)
     }
     if (outlet.deviceTimer !== undefined) {
-      things.push(`A timer that the watchdog set in outlet ${name} turns it on ${until(outlet.deviceTimer.inMs)}.`)
+      things.push(
+        `A timer that the watchdog set in outlet ${name} turns it on ${formatTimeUntil(outlet.deviceTimer.inMs)}.`,
+      )
     }
   }
   return { ok: true, things }
 }
 
 /** Lists the outlets left off and the unfinished power operations in the state directory of a stopped watchdog. */
-export function leftInState(directory: string): Left {
+export function leftoversFromDirectory(directory: string): Leftovers {
   if (!existsSync(stateFile(directory)) && !existsSync(`${directory}/breadcrumbs`)) {
     const sentence = `No watchdog runs on ${directory}, and there is no state in it: specify the right --state-directory or --config.`
     return { ok: false, exit: 'unavailable', sentence }
@@ -52,10 +54,10 @@ export function leftInState(directory: string): Left {
   const loaded = opened.state.load()
   opened.state.close()
   if (!loaded.ok) return { ok: false, exit: 'software', sentence: loaded.sentence }
-  return { ok: true, things: [...things, ...leftInSnapshot(loaded.snapshot)] }
+  return { ok: true, things: [...things, ...leftoversFromSnapshot(loaded.snapshot)] }
 }
 
-function leftInSnapshot(snapshot: Snapshot): string[] {
+function leftoversFromSnapshot(snapshot: Snapshot): string[] {
   const operations = Object.values(snapshot.intents).flatMap(({ target, kind, legs }) =>
     legs
       .filter((leg) => (leg.offCommittedAt !== undefined && leg.step !== 'on') || leg.timerArmed === 'yes')

@@ -2,10 +2,10 @@ import type { Cluster } from '../api/cluster.ts'
 import { findName } from '../core/find-name.ts'
 import type { Client, CliFailure } from './client.ts'
 
-type Kind = 'host' | 'device' | 'cluster' | 'node' | 'ups' | 'channel'
+type NameKind = 'host' | 'device' | 'cluster' | 'node' | 'ups' | 'channel'
 
 /** Fetches the names of each kind from the watchdog. */
-const NAMES: Readonly<Record<Kind, (client: Client) => Promise<readonly string[]>>> = {
+const NAMES: Readonly<Record<NameKind, (client: Client) => Promise<readonly string[]>>> = {
   host: async (client) => {
     const reply = await client.call('status')
     return reply.ok ? reply.value.hosts.map(({ name }) => name) : []
@@ -40,7 +40,11 @@ const NAMES: Readonly<Record<Kind, (client: Client) => Promise<readonly string[]
  * Returns the configured spelling of a name, ignoring case. An unknown name is returned unchanged, so that the command
  * itself reports it.
  */
-export async function spelled<Name extends string | undefined>(client: Client, kind: Kind, given: Name): Promise<Name> {
+export async function canonicalName<Name extends string | undefined>(
+  client: Client,
+  kind: NameKind,
+  given: Name,
+): Promise<Name> {
   if (given === undefined) return given
   return (findName(await NAMES[kind](client), given) ?? given) as Name
 }
@@ -48,7 +52,7 @@ export async function spelled<Name extends string | undefined>(client: Client, k
 /**
  * Returns the clusters whose configured or Proxmox name matches, ignoring case. Without a name it returns all of them.
  */
-export function clustersCalled(all: readonly Cluster[], given: string | undefined): Cluster[] {
+export function clustersNamed(all: readonly Cluster[], given: string | undefined): Cluster[] {
   if (given === undefined) return [...all]
   const name = findName(
     all.flatMap((each) => [each.name, each.ownName ?? each.name]),

@@ -1,5 +1,10 @@
 import { resolve } from 'node:path'
-import { ManagedNode, type NodeFailure, type NodeStatus, type Verb } from '../app/node-package/managed-node.ts'
+import {
+  ManagedNode,
+  type NodeFailure,
+  type NodeStatus,
+  type PackageCommand,
+} from '../app/node-package/managed-node.ts'
 import type { Configuration } from '../config/configuration.ts'
 import { clusterHosts } from '../config/nodes.ts'
 import { findName } from '../core/find-name.ts'
@@ -11,7 +16,7 @@ import { configurationOf } from './configuration.ts'
 import { confirm } from './confirm.ts'
 import type { Exit } from './exit-codes.ts'
 import { type Canvas, canvasOf } from './text/canvas.ts'
-import { type Style, tame } from './text/paint.ts'
+import { type Style, sanitizeLine } from './text/paint.ts'
 
 export type NodesOptions = {
   readonly all?: boolean
@@ -20,9 +25,9 @@ export type NodesOptions = {
   readonly json?: boolean
 }
 
-type Chosen = Result<{ configuration: Configuration; nodes: readonly ManagedNode[] }, Failure<{ exit: Exit }>>
+type NodeSelection = Result<{ configuration: Configuration; nodes: readonly ManagedNode[] }, Failure<{ exit: Exit }>>
 
-const CONNECTIONS_AT_ONCE = 8
+const MAX_CONCURRENT_CONNECTIONS = 8
 const DIFF_STYLE: Readonly<Record<string, Style>> = { '+': 'green', '-': 'red', '~': 'yellow' }
 const LEVEL_STYLE = { ok: 'green', off: 'dim', warning: 'yellow' } as const
 const DONE = { install: 'installed', configure: 'configured', remove: 'removed' } as const
@@ -30,11 +35,11 @@ const DONE = { install: 'installed', configure: 'configured', remove: 'removed' 
 /** Plans the change on all nodes first, then applies it to one node at a time and stops at the first failure. */
 export async function changeNodes(
   cli: Cli,
-  verb: Verb,
+  verb: PackageCommand,
   names: readonly string[],
   options: NodesOptions,
 ): Promise<Exit> {
-  const chosen = choose(cli, names, options.all === true)
+  const chosen = selectNodes(cli, names, options.all === true)
   if (!chosen.ok) return fail(cli, chosen)
   const { configuration } = chosen
   if (verb !== 'remove' && configuration.nodes === undefined) {
@@ -43,7 +48,7 @@ export async function changeNodes(
     return fail(cli, { exit: 'configuration', sentence })
   }
   const canvas = canvasOf(cli.terminal)
-  const plans = await onEach(chosen.nodes, async (node) => ({ node, ...(await node.plan(verb)) }))
+  const plans = await mapInBatches(chosen.nodes, async (node) => ({ node, ...(await node.plan(verb)) }))
   const failures = plans.filter((plan) => !plan.ok)
   if (failures[0] !== undefined) {
     const sentence = [...failures.map((each) => each.sentence), 'Nothing was changed.'].join('\n')
@@ -65,9 +70,10 @@ export async function changeNodes(
       return fail(cli, { exit: exitOf(applied), sentence })
     }
     cli.terminal.out(
-      [`${canvas.paint('bold', node.name)}: ${DONE[verb]}`, ...applied.lines.map((line) => `  ${tame(line)}`)].join(
-        '\n',
-      ),
+      [
+        `${canvas.paint('bold', node.name)}: ${DONE[verb]}`,
+        ...applied.lines.map((line) => `  ${sanitizeLine(line)}`),
+      ].join('\n'),
     )
     if (verb !== 'remove') cli.terminal.out(renderParts(await node.status(), canvas))
   }
@@ -77,9 +83,9 @@ export async function changeNodes(
 }
 
 export async function showNodes(cli: Cli, names: readonly string[], options: NodesOptions): Promise<Exit> {
-  const chosen = choose(cli, names, options.all ?? names.length === 0)
+  const chosen = selectNodes(cli, names, options.all ?? names.length === 0)
   if (!chosen.ok) return fail(cli, chosen)
-  const found = await onEach(chosen.nodes, async (node) => ({ node: node.name, status: await node.status() }))
+  const found = await mapInBatches(chosen.nodes, async (node) => ({ node: node.name, status: await node.status() }))
   const nodes = found.map(({ node, status }) =>
     status.ok
       ? { node, ...status, ok: status.parts.every(({ level }) => level !== 'warning') }
@@ -88,14 +94,14 @@ export async function showNodes(cli: Cli, names: readonly string[], options: Nod
   const ok = nodes.every((each) => each.ok)
   const canvas = canvasOf(cli.terminal)
   const blocks = found.map(({ node, status }) => {
-    const version = status.ok && status.version !== undefined ? `: version ${tame(status.version)}` : ''
+    const version = status.ok && status.version !== undefined ? `: version ${sanitizeLine(status.version)}` : ''
     return `${canvas.paint('bold', node)}${version}\n${renderParts(status, canvas)}`
   })
   cli.terminal.out(options.json === true ? JSON.stringify({ ok, nodes }, null, 2) : blocks.join('\n\n'))
   return ok ? 'ok' : 'no'
 }
 
-function choose(cli: Cli, given: readonly string[], all: boolean): Chosen {
+function selectNodes(cli: Cli, given: readonly string[], all: boolean): NodeSelection {
   if (all ? given.length > 0 : given.length === 0)
     return { ok: false, exit: 'usage', sentence: 'Either name the nodes or pass --all.' }
   const { stateDirectory } = cli.globals()
@@ -118,10 +124,10 @@ function choose(cli: Cli, given: readonly string[], all: boolean): Chosen {
   return { ok: true, configuration, nodes: [...names].map((name) => new ManagedNode(configuration, name)) }
 }
 
-async function onEach<T>(nodes: readonly ManagedNode[], ask: (node: ManagedNode) => Promise<T>): Promise<T[]> {
+async function mapInBatches<T>(nodes: readonly ManagedNode[], ask: (node: ManagedNode) => Promise<T>): Promise<T[]> {
   const answers: T[] = []
-  for (let from = 0; from < nodes.length; from += CONNECTIONS_AT_ONCE) {
-    answers.push(...(await Promise.all(nodes.slice(from, from + CONNECTIONS_AT_ONCE).map(ask))))
+  for (let from = 0; from < nodes.length; from += MAX_CONCURRENT_CONNECTIONS) {
+    answers.push(...(await Promise.all(nodes.slice(from, from + MAX_CONCURRENT_CONNECTIONS).map(ask))))
   }
   return answers
 }
@@ -132,7 +138,11 @@ function exitOf({ code }: NodeFailure): Exit {
   return code === 'unreachable' || code === 'timeout' ? 'unavailable' : 'no'
 }
 
-function reminderOf({ nodes, mode }: Configuration, verb: Verb, changed: readonly string[]): string | undefined {
+function reminderOf(
+  { nodes, mode }: Configuration,
+  verb: PackageCommand,
+  changed: readonly string[],
+): string | undefined {
   if (!nodes?.networkRescue.enabled) return undefined
   const listed = changed.filter((name) => nodes.hosts.includes(name))
   if (verb === 'remove' && listed.length > 0) {
@@ -145,7 +155,7 @@ function reminderOf({ nodes, mode }: Configuration, verb: Verb, changed: readonl
 /** Renders the diffs, grouping nodes whose diffs are identical. */
 function renderDiffs(changes: readonly { node: ManagedNode; diff: readonly string[] }[], { paint }: Canvas): string {
   const alike = Map.groupBy(changes, ({ diff }) =>
-    diff.map((line) => `\n${paint(DIFF_STYLE[line.charAt(0)], tame(line))}`).join(''),
+    diff.map((line) => `\n${paint(DIFF_STYLE[line.charAt(0)], sanitizeLine(line))}`).join(''),
   )
   return [...alike]
     .map(
@@ -160,7 +170,7 @@ function renderParts(status: Result<NodeStatus>, { paint, columns }: Canvas): st
   return status.parts
     .map(({ level, part, text }) =>
       wrap(
-        `  ${paint(LEVEL_STYLE[level], level.padEnd(8))} ${tame(part).padEnd(16)} ${tame(text)}`,
+        `  ${paint(LEVEL_STYLE[level], level.padEnd(8))} ${sanitizeLine(part).padEnd(16)} ${sanitizeLine(text)}`,
         columns,
         ' '.repeat(28),
       ),

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FORWARDED } from '../../test/faces/caller.ts'
 import { run } from '../../test/faces/command-line.ts'
-import { call, type Serving, serving } from '../../test/faces/serving.ts'
+import { call, startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { PacedClock } from '../app/system-clock.ts'
 import { finding } from '../core/audit/finding.ts'
 import { DisarmService, journalDisarms } from '../engine/node-watchdog/disarm-service.ts'
@@ -15,12 +15,12 @@ import { MemoryServiceJournal } from '../engine/testing/service-journal.ts'
 
 const golden = (name: string) => new URL(`../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 
-let site: Serving
+let site: TestServer
 let service: DisarmService
 let ha: HaCluster
 let shell: MuxShell
 beforeEach(async () => {
-  site = await serving()
+  site = await startTestServer()
   const clock = new PacedClock(200)
   ha = new HaCluster(clock)
   ha.lines = ["Nov 20 18:58:28 pve1 watchdog-mux[134]: Watchdog driver 'Software Watchdog', version 0"]

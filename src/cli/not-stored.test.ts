@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
-import { serving } from '../../test/faces/serving.ts'
+import { startTestServer } from '../../test/faces/serving.ts'
 import type { UpdatesControl } from '../ports/updates.ts'
 import { pauseCommand } from './commands/pause.ts'
 import { updatesCommand } from './commands/updates.ts'
-import { NOWHERE } from './reference.ts'
+import { NULL_CLI } from './reference.ts'
 
 const ANSWER = { ok: true, code: 'not-stored', sentence: 'This is in effect but not stored.' }
 
@@ -15,11 +15,11 @@ test.each([
   '%s reports that its request was not stored, and exits with the code for an unusable state',
   async (_, command, args) => {
     const updates = () => ({ order: async () => ANSWER }) as unknown as UpdatesControl
-    const served = await serving(Object.assign(new FakeDaemon(), { answer: () => ANSWER, updates }))
+    const served = await startTestServer(Object.assign(new FakeDaemon(), { answer: () => ANSWER, updates }))
     onTestFinished(() => served.close())
     const said: string[] = []
     await command({
-      terminal: { ...NOWHERE.terminal, err: (text) => void said.push(text), columns: () => 0 },
+      terminal: { ...NULL_CLI.terminal, err: (text) => void said.push(text), columns: () => 0 },
       env: {},
       globals: () => ({ stateDirectory: served.directory }),
       end: (exit) => void said.push(exit),

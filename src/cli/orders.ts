@@ -4,14 +4,14 @@ import { type Cli, fail } from './cli.ts'
 import type { Client } from './client.ts'
 import type { Exit } from './exit-codes.ts'
 
-type Without<Order> = Order extends unknown ? Omit<Order, 'by'> : never
+type WithoutRequester<Order> = Order extends unknown ? Omit<Order, 'by'> : never
 
 /** Sends a request that takes effect immediately, and prints the watchdog's response. */
-export async function giveOrder(cli: Cli, order: Without<OrderRequest>): Promise<Exit> {
+export async function sendOrder(cli: Cli, order: WithoutRequester<OrderRequest>): Promise<Exit> {
   const { clientOf } = await import('./client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const body = { ...(await named(found.client, order)), by: who(cli.env) }
+  const body = { ...(await withCanonicalNames(found.client, order)), by: requesterName(cli.env) }
   const reply = await found.client.call('orders', { body })
   if (!reply.ok) return fail(cli, reply)
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${reply.value.sentence}` })
@@ -21,8 +21,11 @@ export async function giveOrder(cli: Cli, order: Without<OrderRequest>): Promise
 }
 
 /** Corrects the case of the name in a request. The target `*` means every host and is left alone. */
-async function named(client: Client, order: Without<OrderRequest>): Promise<Without<OrderRequest>> {
-  const { spelled } = await import('./names.ts')
+async function withCanonicalNames(
+  client: Client,
+  order: WithoutRequester<OrderRequest>,
+): Promise<WithoutRequester<OrderRequest>> {
+  const { canonicalName: spelled } = await import('./names.ts')
   if ('device' in order) return { ...order, device: await spelled(client, 'device', order.device) }
   if ('host' in order) return { ...order, host: await spelled(client, 'host', order.host) }
   return !('target' in order) || order.target === '*'
@@ -31,7 +34,7 @@ async function named(client: Client, order: Without<OrderRequest>): Promise<With
 }
 
 /** Returns the requester for the event history, such as `cli:anna`. Under sudo it is the invoking user, not root. */
-export function who(env: NodeJS.ProcessEnv): string {
+export function requesterName(env: NodeJS.ProcessEnv): string {
   const name = env.SUDO_USER || nameOfUser()
   return `cli:${name.replaceAll(/[^\w.@-]/g, '-').slice(0, 48)}`
 }

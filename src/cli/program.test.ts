@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { buildProgram } from './program.ts'
-import { NOWHERE, renderCliReference } from './reference.ts'
+import { NULL_CLI, renderCliReference } from './reference.ts'
 
 test('--help lists the commands in groups of at most ten, and docs/cli.md has the same groups', () => {
-  const program = buildProgram(NOWHERE)
+  const program = buildProgram(NULL_CLI)
   const listed = program
     .helpInformation()
     .split('\n\n')

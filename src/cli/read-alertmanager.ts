@@ -1,14 +1,14 @@
 import { checkAlertmanager } from '../alertmanager/check.ts'
-import { Unquoted } from '../alertmanager/entry.ts'
+import { UnquotedScalar } from '../alertmanager/entry.ts'
 import { formatProblems, type Problem } from '../config/problem.ts'
-import { asSeen } from '../config/slips/as-seen.ts'
-import { explainSlips, unseenProblem } from '../config/slips/explain.ts'
+import { normalizePastedText } from '../config/slips/as-seen.ts'
+import { explainMistakes, findInvisibleCharacters } from '../config/slips/explain.ts'
 import { readDocument, type SourceDocument } from '../config/yaml/document.ts'
 import type { ReadScalar } from '../config/yaml/plain.ts'
 import { isRecord } from '../core/json.ts'
 import type { Result } from '../core/result.ts'
 
-type Read = Result<{ source: SourceDocument }>
+type ReadResult = Result<{ source: SourceDocument }>
 
 /**
  * Decodes a file as gopkg.in/yaml.v2 does (readerc.go): UTF-8, or UTF-16 with a byte order mark. Returns undefined
@@ -25,7 +25,7 @@ export function textOfBytes(bytes: Uint8Array): string | undefined {
 }
 
 /** The characters that YAML allows. Alertmanager rejects any other character, wherever it appears. */
-const READABLE = /^[\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]*$/u
+const VALID_YAML_CHARACTERS = /^[\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]*$/u
 
 /** Returns the first YAML document, the only one that Alertmanager reads. A lone carriage return also ends a line. */
 function firstDocument(text: string): string {
@@ -36,15 +36,15 @@ function firstDocument(text: string): string {
 }
 
 /** Parses an alertmanager.yml into data with positions, or returns the reason why it cannot be used. */
-export function readAlertmanager(whole: string, file: string): Read {
-  if (!READABLE.test(whole))
+export function readAlertmanager(whole: string, file: string): ReadResult {
+  if (!VALID_YAML_CHARACTERS.test(whole))
     return { ok: false, sentence: `${file} holds a control character, which YAML does not allow.` }
   const text = firstDocument(whole)
   // An empty file is handled here, because the shared reader's message would ask for the watchdog's `hosts:`.
   if (text.replaceAll(/^\s*#.*$/gm, '').trim() === '') return { ok: false, sentence: `${file} is empty.` }
   const { document, problems } = readDocument(text, file, scalarOf)
-  if (document === undefined || problems.length > 0 || UNSEEN_MARGIN.test(text)) {
-    return { ok: false, sentence: explained(text, file, problems) }
+  if (document === undefined || problems.length > 0 || UNICODE_INDENT.test(text)) {
+    return { ok: false, sentence: explainProblems(text, file, problems) }
   }
   const { data } = document
   if (!isRecord(data) || !(Object.hasOwn(data, 'route') || Object.hasOwn(data, 'receivers'))) {
@@ -57,7 +57,7 @@ export function readAlertmanager(whole: string, file: string): Read {
 }
 
 /** Matches indentation made of Unicode spaces, which YAML treats as part of the key. */
-const UNSEEN_MARGIN = /^[ -]*(?! )[\p{Zs}\p{Cf}]\s*[\w-]+:/mu
+const UNICODE_INDENT = /^[ -]*(?! )[\p{Zs}\p{Cf}]\s*[\w-]+:/mu
 
 /** The keys whose values are not secret and may be quoted in messages. */
 const KNOWN_KEYS = new Set(
@@ -68,21 +68,21 @@ const KNOWN_KEYS = new Set(
   ).split(' '),
 )
 /** The finding codes that a misplaced line can cause. */
-const REFUSED: ReadonlySet<string> = new Set([
+const STRUCTURE_ERROR_CODES: ReadonlySet<string> = new Set([
   'malformed',
   'key-unknown',
   'key-missing',
   'receiver-undefined',
   'receiver-unnamed',
 ])
-const MAX_EXPLAINED = 64 * 1024
+const MAX_DIAGNOSED_LENGTH = 64 * 1024
 
 /**
  * Explains a syntax error and suggests the correct line. Invisible characters are errors here, because Alertmanager
  * does not normalize them.
  */
-function explained(text: string, file: string, problems: readonly Problem[]): string {
-  if (text.length > MAX_EXPLAINED) return formatProblems(problems)
+function explainProblems(text: string, file: string, problems: readonly Problem[]): string {
+  if (text.length > MAX_DIAGNOSED_LENGTH) return formatProblems(problems)
   const judge = {
     parse(changed: string) {
       const read = readDocument(changed, file, scalarOf)
@@ -96,17 +96,20 @@ function explained(text: string, file: string, problems: readonly Problem[]): st
       const { document: source, problems: found } = readDocument(changed, file, scalarOf)
       if (source === undefined || found.length > 0) return { readable: source !== undefined, problems: found }
       const { findings } = checkAlertmanager(source, { deadMan: 'Watchdog', relays: [] })
-      const refused = findings.filter(({ code }) => REFUSED.has(code))
+      const refused = findings.filter(({ code }) => STRUCTURE_ERROR_CODES.has(code))
       return {
         readable: true,
         problems: refused.map(({ line = 1, sentence }) => ({ line, path: '', message: sentence })),
       }
     },
   }
-  const unseen = judge.parse(asSeen(text)).problems.length === 0 ? unseenProblem(text, file, KNOWN_KEYS) : undefined
+  const unseen =
+    judge.parse(normalizePastedText(text)).problems.length === 0
+      ? findInvisibleCharacters(text, file, KNOWN_KEYS)
+      : undefined
   if (unseen !== undefined) return formatProblems([unseen])
   // The remaining problems are reported by the check itself once the file parses.
-  const problemsFound = explainSlips(text, { file, judge, knownKeys: KNOWN_KEYS }).filter(
+  const problemsFound = explainMistakes(text, { file, judge, knownKeys: KNOWN_KEYS }).filter(
     (problem) => problem.file !== undefined,
   )
   return formatProblems(problemsFound)
@@ -118,5 +121,5 @@ function explained(text: string, file: string, problems: readonly Problem[]): st
 function scalarOf({ value, source, type }: Parameters<ReadScalar>[0]): unknown {
   if (type !== 'PLAIN') return value
   const text = source ?? ''
-  return /^(?:|~|null|Null|NULL)$/.test(text) ? null : new Unquoted(text)
+  return /^(?:|~|null|Null|NULL)$/.test(text) ? null : new UnquotedScalar(text)
 }

@@ -4,7 +4,7 @@ import { buildProgram } from './program.ts'
 
 /** Renders docs/cli.md from the same command tree that parses the command line. */
 export function renderCliReference(): string {
-  const program = buildProgram(NOWHERE)
+  const program = buildProgram(NULL_CLI)
   const lines = [
     '# Command line',
     '',
@@ -31,7 +31,7 @@ export function renderCliReference(): string {
   return `${lines.join('\n').trimEnd()}\n`
 }
 
-export const NOWHERE: Cli = {
+export const NULL_CLI: Cli = {
   terminal: {
     out: () => {},
     raw: () => {},
@@ -51,7 +51,7 @@ export const NOWHERE: Cli = {
 
 function section(command: Command, parent: string, depth: number): string[] {
   const name = `${parent} ${command.name()}`
-  const parameters = command.registeredArguments.map(argumentWord)
+  const parameters = command.registeredArguments.map(argumentPlaceholder)
   const lines = [
     `${'#'.repeat(depth)} ${name.replace('proxmox-watchdog ', '')}`,
     '',
@@ -82,7 +82,7 @@ function epilogue(command: Command): string {
   return printed.slice(command.helpInformation().length).trim()
 }
 
-function argumentWord(argument: Argument): string {
+function argumentPlaceholder(argument: Argument): string {
   const name = argument.name().toUpperCase()
   return argument.required ? name : `[${name}]`
 }

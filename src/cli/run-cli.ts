@@ -14,7 +14,7 @@ const HELP_WIDTH = 80
  */
 export async function runCli(argv: readonly string[], env: NodeJS.ProcessEnv = process.env): Promise<number> {
   const terminal = processTerminal(env)
-  quietPipes()
+  exitOnClosedOutput()
   let exit: Exit = 'ok'
   const cli: Cli = {
     terminal,
@@ -58,7 +58,7 @@ function codeOf(error: unknown, terminal: Terminal): number {
 }
 
 /** Exits quietly if the output is closed, as with `status | head` (EPIPE) or a closed terminal (EIO). */
-function quietPipes(): void {
+function exitOnClosedOutput(): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'EPIPE' || error.code === 'EIO') process.exit(exitCode('brokenPipe'))

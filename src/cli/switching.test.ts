@@ -1,18 +1,18 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { CommandLine } from '../../test/faces/command-line.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
-import { call, type Serving, serving, until } from '../../test/faces/serving.ts'
-import { calm, cycling } from '../../test/faces/situation.ts'
+import { call, startTestServer, type TestServer, until } from '../../test/faces/serving.ts'
+import { healthySiteState, powerCyclingState } from '../../test/faces/situation.ts'
 import { serveHttp } from '../http/serve.ts'
 
-let served: Serving
+let served: TestServer
 let daemon: FakeDaemon
 const running: CommandLine[] = []
 beforeEach(async () => {
-  daemon = new FakeDaemon(calm())
+  daemon = new FakeDaemon(healthySiteState())
   daemon.report('watchdog-started', 'long ago')
   daemon.report('cycle-done', 'An earlier cycle.', { host: 'pve2', intent: 'plan-1' })
-  served = await serving(daemon)
+  served = await startTestServer(daemon)
 })
 afterEach(async () => {
   for (const { child, ended } of running.splice(0)) {
@@ -33,7 +33,7 @@ const about = { host: 'pve2', intent: 'plan-9' }
 describe('switching outlets manually', () => {
   it('an outlets command announces the action, sends the request and prints each step', async () => {
     daemon.answer = () => {
-      daemon.current = cycling()
+      daemon.current = powerCyclingState()
       daemon.report('cycle-planned', 'A power cycle of pve2 is planned.', about)
       return { ok: true, code: 'cycling', sentence: 'The power cycle of pve2 begins.' }
     }
@@ -42,7 +42,7 @@ describe('switching outlets manually', () => {
     daemon.report('outlets-off', 'Outlet strip/1 of pve2 is verified off.', about)
     await until(() => line.out.includes('verified off'))
     daemon.report('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about)
-    daemon.current = calm()
+    daemon.current = healthySiteState()
     const { code, out, err } = await line.ended
     expect(code).toBe(0)
     expect(out).toBe(
@@ -105,7 +105,7 @@ describe('switching outlets manually', () => {
 
   it('an outlets command warns about an outlet named after another host, but still sends the request', async () => {
     const pin = { device: 'strip', deviceId: '8006AF01', model: 'HS300(US)', at: daemon.clock }
-    daemon.current = calm({ pins: { strip: { ...pin, aliases: { '0': 'pve1', '1': 'pve3 server' } } } })
+    daemon.current = healthySiteState({ pins: { strip: { ...pin, aliases: { '0': 'pve1', '1': 'pve3 server' } } } })
     const sentence =
       'Outlet strip/1 is called “pve3 server” on the device but is configured for pve2; outlets count from 0.'
     const status = await start('status').ended
@@ -117,7 +117,7 @@ describe('switching outlets manually', () => {
 
   it('an outlets command follows a power operation across a restart of the watchdog', async () => {
     daemon.answer = () => {
-      daemon.current = cycling()
+      daemon.current = powerCyclingState()
       daemon.report('cycle-planned', 'Planned.', about)
       return { ok: true, code: 'cycling', sentence: 'It begins.' }
     }
@@ -126,7 +126,7 @@ describe('switching outlets manually', () => {
     await served.http.close()
     await until(() => line.err.includes('Waiting for it'))
     daemon.report('cycle-done', 'Done while nobody looked.', about)
-    daemon.current = calm()
+    daemon.current = healthySiteState()
     const again = await serveHttp({
       access: served.access,
       daemon,
@@ -140,7 +140,7 @@ describe('switching outlets manually', () => {
 
   it('a power operation continues if the command is interrupted', async () => {
     daemon.answer = () => {
-      daemon.current = cycling()
+      daemon.current = powerCyclingState()
       return { ok: true, code: 'cycling', sentence: 'It begins.' }
     }
     const line = start('outlets', 'cycle', 'pve2', '--yes')
@@ -189,7 +189,7 @@ describe('watching', () => {
   it('status --watch redraws when the status changes', async () => {
     const line = start('status', '--watch')
     await until(() => line.out.includes('healthy'))
-    daemon.current = cycling()
+    daemon.current = powerCyclingState()
     await until(() => line.out.includes('Power cycle of pve2'))
     line.child.kill('SIGINT')
     expect(await line.ended).toMatchObject({ code: 0, err: '' })

@@ -1,19 +1,19 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { onTerminal, missingTerminal as reason } from '../../test/faces/on-terminal.ts'
-import { type Serving, serving, until } from '../../test/faces/serving.ts'
-import { calm } from '../../test/faces/situation.ts'
+import { startTestServer, type TestServer, until } from '../../test/faces/serving.ts'
+import { healthySiteState } from '../../test/faces/situation.ts'
 import { ScriptedDevice } from '../power-devices/kasa/testing/scripted-device.ts'
 import { processTerminal } from './terminal.ts'
 
 if (reason !== undefined) console.warn(`skipped: commands on a terminal, because ${reason}`)
 
 describe.skipIf(reason)('on a terminal', () => {
-  let served: Serving
+  let served: TestServer
   let daemon: FakeDaemon
   beforeAll(async () => {
-    daemon = new FakeDaemon(calm())
-    served = await serving(daemon)
+    daemon = new FakeDaemon(healthySiteState())
+    served = await startTestServer(daemon)
   })
   afterAll(() => served.close())
   const at = () => ['--state-directory', served.directory]

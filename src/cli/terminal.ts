@@ -1,4 +1,4 @@
-import { clip, cutBelow, wrapLines } from '../core/layout.ts'
+import { clip, truncateLines, wrapLines } from '../core/layout.ts'
 import { forTerminal } from './text/paint.ts'
 
 /**
@@ -45,7 +45,7 @@ export function processTerminal(env: NodeJS.ProcessEnv = process.env): Terminal 
     screen: (text) => {
       if (text === undefined) return void stdout.write('\u001b[2J')
       // Overwriting each line and then clearing the rest avoids the flicker of clearing the screen first.
-      const shown = isJson(text) ? text : cutBelow(wrapLines(text, columns()), rows() - 1)
+      const shown = isJson(text) ? text : truncateLines(wrapLines(text, columns()), rows() - 1)
       stdout.write(`\u001b[H${forTerminal(shown).replaceAll('\n', '\u001b[K\n')}\u001b[K\n\u001b[J`)
     },
     passing: (text) =>

@@ -4,13 +4,13 @@ import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { CommandLine } from '../../test/faces/command-line.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
-import { serving, until } from '../../test/faces/serving.ts'
+import { startTestServer, until } from '../../test/faces/serving.ts'
 import { UpdatingDaemon } from '../../test/faces/updating-daemon.ts'
 import { updatesCommand } from './commands/updates.ts'
-import { NOWHERE } from './reference.ts'
+import { NULL_CLI } from './reference.ts'
 
 async function open<D extends FakeDaemon>(daemon: D) {
-  const served = await serving(daemon)
+  const served = await startTestServer(daemon)
   onTestFinished(() => served.close())
   const updates = async (...args: string[]) => {
     const ended = { exit: '', text: '' }
@@ -18,7 +18,7 @@ async function open<D extends FakeDaemon>(daemon: D) {
       ended.text += `${text}\n`
     }
     await updatesCommand({
-      terminal: { ...NOWHERE.terminal, out: print, err: print, columns: () => 0, rows: () => 0 },
+      terminal: { ...NULL_CLI.terminal, out: print, err: print, columns: () => 0, rows: () => 0 },
       env: { SUDO_USER: 'anna' },
       globals: () => ({ stateDirectory: served.directory }),
       end: (exit) => Object.assign(ended, { exit }),
@@ -93,7 +93,7 @@ test('status, metrics and history show host, step and time, and never count an i
 
 test('updates status --watch follows an update, survives a stop of the watchdog, and with --json prints only JSON', async () => {
   const daemon = new UpdatingDaemon()
-  const served = await serving(daemon)
+  const served = await startTestServer(daemon)
   const watch = (...flags: string[]) => {
     const line = new CommandLine(['updates', 'status', '--watch', ...flags, '--state-directory', served.directory])
     onTestFinished(() => void line.child.kill('SIGKILL'))

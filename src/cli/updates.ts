@@ -6,20 +6,20 @@ import { type Cli, fail } from './cli.ts'
 import type { Client, Reply } from './client.ts'
 import { confirm } from './confirm.ts'
 import type { Exit } from './exit-codes.ts'
-import { interruption, pause as sleep, watch } from './interruption.ts'
-import { spelled } from './names.ts'
-import { who } from './orders.ts'
+import { interruptSignal, pause as sleep, watch } from './interruption.ts'
+import { canonicalName } from './names.ts'
+import { requesterName } from './orders.ts'
 import { renderUpdateHistory, renderUpdatePlan, renderUpdateRun, renderUpdates } from './render/updates.ts'
 import { type Canvas, canvasOf } from './text/canvas.ts'
-import { tame } from './text/paint.ts'
+import { sanitizeLine } from './text/paint.ts'
 
-type Switch = 'securityOnly' | 'now' | 'force' | 'yes' | 'wait' | 'watch' | 'packages' | 'json'
-export type UpdateFlags = { readonly only?: readonly string[] } & { readonly [Name in Switch]?: boolean }
+type BooleanFlag = 'securityOnly' | 'now' | 'force' | 'yes' | 'wait' | 'watch' | 'packages' | 'json'
+export type UpdateFlags = { readonly only?: readonly string[] } & { readonly [Name in BooleanFlag]?: boolean }
 
 const PLAN_TIMEOUT_MS = 900_000
-const EVERY_MS = 1_000
+const POLL_INTERVAL_MS = 1_000
 /** The watchdog is unreachable while its own host reboots, but a script must not wait forever for it to return. */
-const MAX_AWAY_MS = 1_800_000
+const MAX_UNREACHABLE_MS = 1_800_000
 
 export async function status(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
   const ask = () => client.call('updates')
@@ -43,20 +43,20 @@ export async function run(cli: Cli, client: Client, flags: UpdateFlags): Promise
   if (known.value.schedule === undefined) return fail(cli, { exit: 'no', sentence: NOT_CONFIGURED })
   const options = await optionsOf(client, flags)
   const agreed = await confirm(cli, startSentence(list(options.only ?? known.value.schedule.hosts)), flags.yes === true)
-  return agreed.ok ? order(cli, client, 'run', options, flags.wait) : fail(cli, agreed)
+  return agreed.ok ? sendUpdateRequest(cli, client, 'run', options, flags.wait) : fail(cli, agreed)
 }
 
 export function pause(cli: Cli, client: Client): Promise<Exit> {
-  return order(cli, client, 'pause', {})
+  return sendUpdateRequest(cli, client, 'pause', {})
 }
 
 export function resume(cli: Cli, client: Client, { now, wait }: UpdateFlags): Promise<Exit> {
-  return order(cli, client, 'resume', { now }, wait)
+  return sendUpdateRequest(cli, client, 'resume', { now }, wait)
 }
 
 export async function abort(cli: Cli, client: Client, { force, yes }: UpdateFlags): Promise<Exit> {
   const agreed = force === true ? await confirm(cli, abortSentence(true), yes === true) : undefined
-  return agreed?.ok === false ? fail(cli, agreed) : order(cli, client, 'abort', { force })
+  return agreed?.ok === false ? fail(cli, agreed) : sendUpdateRequest(cli, client, 'abort', { force })
 }
 
 function show<T>(cli: Cli, reply: Reply<T>, { json }: UpdateFlags, render: (value: T, canvas: Canvas) => string): Exit {
@@ -66,10 +66,14 @@ function show<T>(cli: Cli, reply: Reply<T>, { json }: UpdateFlags, render: (valu
 }
 
 async function optionsOf(client: Client, { only, securityOnly, now }: UpdateFlags) {
-  return { only: only && (await Promise.all(only.map((name) => spelled(client, 'host', name)))), securityOnly, now }
+  return {
+    only: only && (await Promise.all(only.map((name) => canonicalName(client, 'host', name)))),
+    securityOnly,
+    now,
+  }
 }
 
-async function order(
+async function sendUpdateRequest(
   cli: Cli,
   client: Client,
   what: 'run' | 'pause' | 'resume' | 'abort',
@@ -78,7 +82,7 @@ async function order(
 ): Promise<Exit> {
   const before = follows ? await client.call('events', { query: { limit: 1 } }) : undefined
   if (before?.ok === false) return fail(cli, before)
-  const reply = await client.call(`${what}Update`, { body: { ...body, by: who(cli.env) } })
+  const reply = await client.call(`${what}Update`, { body: { ...body, by: requesterName(cli.env) } })
   if (!reply.ok) return fail(cli, reply)
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${reply.value.sentence}` })
   if (reply.value.code === 'not-stored') return fail(cli, { exit: 'state', sentence: reply.value.sentence })
@@ -88,12 +92,12 @@ async function order(
 
 /** Prints each step until the run ends or needs a person. */
 async function follow(cli: Cli, client: Client, afterId: number): Promise<Exit> {
-  const stop = interruption()
-  const print = (at: string, sentence: string) => cli.terminal.out(`${clockTime(at)}  ${tame(sentence)}`)
+  const stop = interruptSignal()
+  const print = (at: string, sentence: string) => cli.terminal.out(`${clockTime(at)}  ${sanitizeLine(sentence)}`)
   let after = afterId
   let waitsFor: string | undefined
   let awaySinceMs: number | undefined
-  for (; !stop.aborted; await sleep(EVERY_MS, stop)) {
+  for (; !stop.aborted; await sleep(POLL_INTERVAL_MS, stop)) {
     // Fetch the state first, so that the events include everything that led to it.
     const reply = await client.call('updates')
     const news = await client.call('events', { query: { after, limit: MAX_EVENTS } })
@@ -102,7 +106,7 @@ async function follow(cli: Cli, client: Client, afterId: number): Promise<Exit> 
       if (awaySinceMs === undefined)
         cli.terminal.err('The watchdog is not responding. It continues the update when it is back.')
       awaySinceMs ??= performance.now()
-      if (performance.now() - awaySinceMs > MAX_AWAY_MS) break
+      if (performance.now() - awaySinceMs > MAX_UNREACHABLE_MS) break
       continue
     }
     awaySinceMs = undefined

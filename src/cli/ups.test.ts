@@ -2,20 +2,20 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { run } from '../../test/faces/command-line.ts'
-import { type Serving, serving } from '../../test/faces/serving.ts'
-import { calm } from '../../test/faces/situation.ts'
+import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
+import { healthySiteState } from '../../test/faces/situation.ts'
 import { PowerNight } from '../../test/sim/power/power-night.ts'
 import { situationOf } from '../core/plan/situation.ts'
 
-let served: Serving
+let served: TestServer
 beforeAll(async () => {
-  served = await serving()
+  served = await startTestServer()
   const { daemon } = served
   Object.assign(daemon, { exportState: () => situationOf(daemon.current, daemon.clock) })
 })
 afterAll(() => served.close())
 afterEach(() => {
-  served.daemon.current = calm()
+  served.daemon.current = healthySiteState()
 })
 
 const command = (...args: readonly string[]) => run(['--state-directory', served.directory, ...args])

@@ -7,7 +7,7 @@ import { ago, HOUR, MINUTE } from '../../test/faces/clock.ts'
 import { CommandLine, run } from '../../test/faces/command-line.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { atEveryWidth } from '../../test/faces/screens.ts'
-import { call, type Serving, serving } from '../../test/faces/serving.ts'
+import { call, startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { reboot, reboots } from '../api/reboots.ts'
 import { classifyReboot } from '../core/reboots/classify.ts'
 import type { RebootVerdict } from '../core/reboots/types.ts'
@@ -59,13 +59,13 @@ class Event extends FakeDaemon {
   }
 }
 
-let served: Serving
+let served: TestServer
 let daemon: Event
 let directory: string
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'why-'))
   daemon = new Event()
-  served = await serving(daemon)
+  served = await startTestServer(daemon)
 })
 afterAll(async () => {
   await served.close()

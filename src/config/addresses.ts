@@ -30,7 +30,7 @@ export function isOwnAddress(address: string, ownAddresses: readonly string[]): 
  * Returns the probe to use for the default gateway when no reference is configured. Returns undefined if a reference is
  * configured, no host uses ICMP, the gateway is itself a host, or all hosts are on loopback.
  */
-export function standInProbe(
+export function defaultGatewayProbe(
   { references, hosts }: Configuration,
   gateway: string | undefined,
 ): ProbeConfiguration | undefined {

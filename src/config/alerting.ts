@@ -47,7 +47,7 @@ function heartbeatOf(parsed: unknown) {
  * A dead host inhibits the alerts of its guests and services, whichever label they use for the host. Alerts about the
  * host's power are not inhibited, because they report the recovery.
  */
-const DEAD_HOST: InhibitionPolicy = {
+const DEAD_HOST_INHIBITION: InhibitionPolicy = {
   source: ['alertname=~"ProxmoxHostDown|ProxmoxHostWedged|PveNodeOffline"'],
   target: ['alertname!~"Proxmox.*|Outlet.*|PowerDevice.*|Watchdog.*|PveNodeOffline"'],
   equal: ['host', 'host=node', 'host=instance', 'host=hostname'],
@@ -56,13 +56,13 @@ const DEAD_HOST: InhibitionPolicy = {
 /** Builds the alert policy from the configuration. `channels` describes the integration behind each channel. */
 export function toAlertPolicy(configuration: AlertingConfiguration, channels: readonly ChannelPolicy[]): AlertPolicy {
   const { sender, drill, inhibit, disable, ...alerts } = configuration.alerts
-  const [first = everybody(channels), ...others] = alerts.receivers
+  const [first = defaultReceiver(channels), ...others] = alerts.receivers
   return exactly<AlertPolicy>()({
     ...alerts,
     channels,
     receivers: [first, ...others],
     routes: [...alerts.routes, route.parse({ receivers: [first.name] })],
-    inhibitions: [DEAD_HOST, ...inhibit],
+    inhibitions: [DEAD_HOST_INHIBITION, ...inhibit],
     relayWaitMs: configuration.relay?.waitMs,
     disabled: disable,
   })
@@ -72,7 +72,7 @@ export function toAlertPolicy(configuration: AlertingConfiguration, channels: re
  * Returns the default receiver, which notifies all channels at once. It bypasses the schema's limits on chains, since
  * there may be no channels or very many.
  */
-function everybody(channels: readonly ChannelPolicy[]) {
+function defaultReceiver(channels: readonly ChannelPolicy[]) {
   const defaults = receiver.parse({ name: 'everybody', chain: ['any'] })
   return { ...defaults, chain: channels.length === 0 ? [] : [channels.map(({ name }) => name)] }
 }

@@ -3,7 +3,7 @@ import { isRecord } from '../core/json.ts'
 import type { Proof } from '../core/state/features/evidence.ts'
 import type { DeviceRef } from '../core/state/features/power.ts'
 import { resolveAlerting } from './alerting.ts'
-import type { Finding } from './checks/finding.ts'
+import type { ConfigFinding } from './checks/finding.ts'
 import { upsFindings } from './checks/ups.ts'
 import { nodesFindings, resolveNodes } from './nodes.ts'
 import { type Path, valueAt } from './path.ts'
@@ -18,9 +18,12 @@ import { resolveUps } from './ups.ts'
 import { formatDuration } from './values.ts'
 
 /** The cluster name given to the addresses under `deadman.probe`. */
-const OUTSIDE = 'outside'
+const DEADMAN_CLUSTER = 'outside'
 
-export type Resolved = { readonly configuration: Configuration; readonly findings: readonly Finding[] }
+export type ResolvedConfiguration = {
+  readonly configuration: Configuration
+  readonly findings: readonly ConfigFinding[]
+}
 
 /**
  * Turns the validated file into the configuration by computing dependent defaults, probe names and power levels. It
@@ -32,8 +35,8 @@ export function resolveConfiguration(
   data: unknown,
   registries: Registries,
   file?: string,
-): Resolved {
-  const watched: Watched[] = []
+): ResolvedConfiguration {
+  const watched: ProbedTarget[] = []
   // A probe given only by name is identical for every host, so it is resolved once.
   const known = new Map<ProbeEntry, ProbeConfiguration>()
   const probesOf: ProbesOf = (entries, path) => {
@@ -53,7 +56,7 @@ export function resolveConfiguration(
     ...sharedNodeFindings(parsed.hosts),
     ...upsFindings(parsed),
     ...updatesFindings(parsed),
-    ...shortInterval(parsed.rounds.intervalMs, slowestProbe(watched, registries), intervalGiven),
+    ...checkRoundInterval(parsed.rounds.intervalMs, slowestProbe(watched, registries), intervalGiven),
   ]
   return { configuration, findings }
 }
@@ -91,7 +94,7 @@ export function configurationOf(parsed: ParsedFile, registries: Registries, prob
     ...resolveNodes(parsed),
     hosts: [
       ...parsed.hosts.map((host, index) => hostOf(host, recovery, probesOf(host.probes, ['hosts', index]))),
-      ...outsideHosts(deadman, registries).map((host, index) => {
+      ...deadmanHosts(deadman, registries).map((host, index) => {
         return hostOf(host, recovery, probesOf(host.probes, ['deadman', 'probe', index]))
       }),
     ],
@@ -123,16 +126,16 @@ function hostOf(
 }
 
 /** Turns the addresses under `deadman.probe` into hosts with default settings, in a cluster of their own. */
-function outsideHosts({ probe }: ParsedFile['deadman'], { probes }: Registries) {
+function deadmanHosts({ probe }: ParsedFile['deadman'], { probes }: Registries) {
   if (probe.length === 0) return []
   const schema = hostSchema(probes)
   return probe.map((entry) => ({
-    ...schema.parse({ name: entry.name, address: entry.address, cluster: OUTSIDE }),
+    ...schema.parse({ name: entry.name, address: entry.address, cluster: DEADMAN_CLUSTER }),
     ...entry,
   }))
 }
 
-type Watched = { readonly probes: readonly ProbeConfiguration[]; readonly path: Path }
+type ProbedTarget = { readonly probes: readonly ProbeConfiguration[]; readonly path: Path }
 
 const refOf = (ref: { device: string; outlet?: string | undefined }): DeviceRef => {
   return { device: ref.device, outlet: ref.outlet ?? '' }
@@ -146,7 +149,7 @@ function probeOf(entry: ProbeEntry, { probes }: Registries): ProbeConfiguration 
   return { name: `${kind}${port}`, kind, settings, proves: declaration.provesWith(settings) }
 }
 
-function repeatedProbes({ probes, path }: Watched): Finding[] {
+function repeatedProbes({ probes, path }: ProbedTarget): ConfigFinding[] {
   return probes.flatMap((probe, index) => {
     const first = probes.findIndex(({ name }) => name === probe.name)
     if (first === index) return []
@@ -154,11 +157,11 @@ function repeatedProbes({ probes, path }: Watched): Finding[] {
   })
 }
 
-type Slowest = { readonly ms: number; readonly name: string; readonly path: Path }
+type SlowestProbe = { readonly ms: number; readonly name: string; readonly path: Path }
 
 /** Returns the slowest probe. All probes run concurrently, so it determines how long a round takes. */
-function slowestProbe(watched: readonly Watched[], { probes }: Registries): Slowest | undefined {
-  let slowest: Slowest | undefined
+function slowestProbe(watched: readonly ProbedTarget[], { probes }: Registries): SlowestProbe | undefined {
+  let slowest: SlowestProbe | undefined
   for (const { probes: own, path } of watched) {
     for (const [index, { kind, settings, name }] of own.entries()) {
       const ms = (probes[kind] as Registries['probes'][string]).maxMs(settings)
@@ -168,7 +171,11 @@ function slowestProbe(watched: readonly Watched[], { probes }: Registries): Slow
   return slowest
 }
 
-function shortInterval(intervalMs: number, slowest: Slowest | undefined, intervalGiven: boolean): Finding[] {
+function checkRoundInterval(
+  intervalMs: number,
+  slowest: SlowestProbe | undefined,
+  intervalGiven: boolean,
+): ConfigFinding[] {
   if (slowest === undefined || slowest.ms < intervalMs) return []
   const took = formatDuration(slowest.ms)
   if (!intervalGiven) {

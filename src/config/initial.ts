@@ -1,5 +1,5 @@
 import { isRecord } from '../core/json.ts'
-import { visible } from '../core/visible.ts'
+import { escapeInvisible } from '../core/visible.ts'
 import type { SectionKey } from '../ports/power-device.ts'
 import { entryName, isNetworkAddress } from './values.ts'
 
@@ -43,11 +43,11 @@ export function renderInitialConfiguration(initial: InitialConfiguration): strin
   const known = guesses.filter(({ address }) => address !== undefined)
   const unknown = guesses.filter(({ address }) => address === undefined)
   return [
-    ...head(),
-    ...references(initial.gateway),
+    ...headerLines(),
+    ...referenceLines(initial.gateway),
     'powerDevices:',
-    ...initial.devices.flatMap(powerDevice),
-    ...channels(),
+    ...initial.devices.flatMap(powerDeviceLines),
+    ...channelLines(),
     'hosts:',
     ...(known.length === 0 ? ['  # No host is known yet: uncomment the lines below, and fill in the addresses.'] : []),
     ...uniqueNames(known).flatMap((guess) => hostLines(guess, '  ')),
@@ -60,7 +60,7 @@ export function renderInitialConfiguration(initial: InitialConfiguration): strin
   ].join('\n')
 }
 
-function head(): string[] {
+function headerLines(): string[] {
   return [
     '# yaml-language-server: $schema=./proxmox-watchdog.schema.json',
     '# Configuration of proxmox-watchdog. `proxmox-watchdog config check` reports errors and risks in it;',
@@ -84,7 +84,7 @@ function head(): string[] {
   ]
 }
 
-function references(gateway: string | undefined): string[] {
+function referenceLines(gateway: string | undefined): string[] {
   const found = gateway !== undefined && isNetworkAddress(gateway)
   return [
     '# Targets that always respond while the network is healthy. Without one, a loose cable on this machine looks like dead hosts.',
@@ -94,11 +94,11 @@ function references(gateway: string | undefined): string[] {
   ]
 }
 
-function powerDevice({ name, driver, section, model, numbering, outlets }: InitialDevice): string[] {
+function powerDeviceLines({ name, driver, section, model, numbering, outlets }: InitialDevice): string[] {
   const last = outlets.at(-1)?.outlet ?? ''
   const outletLines = [
     `    # These outlets were found.${numbering === undefined ? '' : ` ${numbering}`}`,
-    ...outlets.map((outlet) => `    #   ${describe(outlet)}`),
+    ...outlets.map((outlet) => `    #   ${describeOutlet(outlet)}`),
     '    # List any outlet that must never be switched automatically, or that may draw more than 150 W:',
     '    # outlets:',
     `    #   - { outlet: ${outletValue(last)}, label: NAS, protected: true, maxWatts: 150 }`,
@@ -117,28 +117,28 @@ function keyLine({ key, value, example, comment }: SectionKey): string[] {
   const remark = comment ?? (isSecret ? `or { file: PATH }; never the ${key} itself` : undefined)
   const tail = remark === undefined ? '' : `   # ${remark}`
   if (value !== undefined)
-    return [`    ${key}: ${isSecret ? `{ env: ${word(String(value.env))} }` : flow(value)}${tail}`]
+    return [`    ${key}: ${isSecret ? `{ env: ${quoteIfNeeded(String(value.env))} }` : inlineYaml(value)}${tail}`]
   return example === undefined ? [] : [`    # ${key}: ${example}${tail}`]
 }
 
 /** Formats a value as single-line YAML. */
-function flow(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(flow).join(', ')}]`
-  if (!isRecord(value)) return visible(JSON.stringify(value))
+function inlineYaml(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(inlineYaml).join(', ')}]`
+  if (!isRecord(value)) return escapeInvisible(JSON.stringify(value))
   const pairs = Object.entries(value).filter(([, item]) => item !== undefined)
-  return `{ ${pairs.map(([key, item]) => `${word(key)}: ${flow(item)}`).join(', ')} }`
+  return `{ ${pairs.map(([key, item]) => `${quoteIfNeeded(key)}: ${inlineYaml(item)}`).join(', ')} }`
 }
 
-function word(text: string): string {
-  return /^[A-Za-z][\w.]*$/.test(text) ? text : flow(text)
+function quoteIfNeeded(text: string): string {
+  return /^[A-Za-z][\w.]*$/.test(text) ? text : inlineYaml(text)
 }
 
 function outletValue(outlet: string): string {
-  return /^\d{1,5}$/.test(outlet) ? outlet : flow(outlet)
+  return /^\d{1,5}$/.test(outlet) ? outlet : inlineYaml(outlet)
 }
 
 /** Returns commented-out example channels, since only the owner knows whom to notify. */
-function channels(): string[] {
+function channelLines(): string[] {
   return [
     '# Where alerts go, and which service notices if the watchdog stops (docs/alerting.md). Try `proxmox-watchdog alerts test`.',
     '# channels:',
@@ -150,7 +150,7 @@ function channels(): string[] {
   ]
 }
 
-type Guess = {
+type HostGuess = {
   readonly device: string
   readonly outlet: InitialOutlet
   readonly name: string
@@ -158,7 +158,7 @@ type Guess = {
   readonly mac?: string
 }
 
-function guessHost(device: string, outlet: InitialOutlet, { addresses = {}, macs }: InitialConfiguration): Guess {
+function guessHost(device: string, outlet: InitialOutlet, { addresses = {}, macs }: InitialConfiguration): HostGuess {
   const alias = (outlet.host ?? outlet.alias)?.trim() ?? ''
   const name = alias
     .toLowerCase()
@@ -180,7 +180,7 @@ function nameByOutlet(outlet: string): string {
  * Makes the host names unique. Two outlets with the same alias may be one machine's two power supplies or a mistake,
  * and only the owner can tell which.
  */
-function uniqueNames(guesses: readonly Guess[]): Guess[] {
+function uniqueNames(guesses: readonly HostGuess[]): HostGuess[] {
   const seen = new Set<string>()
   return guesses.map((guess) => {
     const name = seen.has(guess.name) ? `${guess.name}-outlet-${guess.outlet.outlet}`.slice(0, 63) : guess.name
@@ -189,18 +189,18 @@ function uniqueNames(guesses: readonly Guess[]): Guess[] {
   })
 }
 
-function hostLines({ device, outlet, name, address, mac }: Guess, indent: string): string[] {
+function hostLines({ device, outlet, name, address, mac }: HostGuess, indent: string): string[] {
   const which = outlet.outlet === '' ? '' : `, outlet: ${outletValue(outlet.outlet)}`
   return [
-    `${indent}- name: ${JSON.stringify(name)}   # ${describe(outlet)}`,
+    `${indent}- name: ${JSON.stringify(name)}   # ${describeOutlet(outlet)}`,
     `${indent}  address: ${address === undefined ? 'ADDRESS' : JSON.stringify(address)}`,
     `${indent}  probes: [icmp, https]   # https: the Proxmox web service on port 8006`,
     `${indent}  power: [{ device: ${device}${which} }]`,
-    ...(mac === undefined ? [] : [`${indent}  wakeOnLan: ${flow({ mac })}`]),
+    ...(mac === undefined ? [] : [`${indent}  wakeOnLan: ${inlineYaml({ mac })}`]),
   ]
 }
 
-function describe({ outlet, alias, state, watts }: InitialOutlet): string {
+function describeOutlet({ outlet, alias, state, watts }: InitialOutlet): string {
   const parts = [
     outlet === '' ? undefined : `outlet ${commentText(outlet)}`,
     alias === undefined || alias.trim() === '' ? 'no alias' : `"${commentText(alias)}"`,

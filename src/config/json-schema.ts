@@ -52,11 +52,11 @@ function formatDefault(declared: z.core.$ZodTypes, schema: JsonSchema): void {
 export function alternatives(schema: JsonSchema, value: unknown): JsonSchema[] {
   const options = schema.oneOf ?? schema.anyOf
   if (options === undefined) return [schema]
-  const fitting = options.filter((option) => fits(option, value))
+  const fitting = options.filter((option) => matchesAlternative(option, value))
   return (fitting.length > 0 ? fitting : options).flatMap((option) => alternatives(option, value))
 }
 
-function fits(option: JsonSchema, value: unknown): boolean {
+function matchesAlternative(option: JsonSchema, value: unknown): boolean {
   if (
     isRecord(value) &&
     option.properties === undefined &&
@@ -77,12 +77,12 @@ export function schemasAt(root: JsonSchema, data: unknown, path: Path): JsonSche
   for (let length = 1; length <= path.length; length++) {
     const step = path[length - 1] as string | number
     const value = valueAt(data, path.slice(0, length))
-    found = found.flatMap((schema) => child(schema, step)).flatMap((schema) => alternatives(schema, value))
+    found = found.flatMap((schema) => childSchemas(schema, step)).flatMap((schema) => alternatives(schema, value))
   }
   return found
 }
 
-function child(schema: JsonSchema, step: string | number): JsonSchema[] {
+function childSchemas(schema: JsonSchema, step: string | number): JsonSchema[] {
   if (typeof step === 'number') return schema.items === undefined ? [] : [schema.items]
   const properties = schema.properties ?? {}
   if (Object.hasOwn(properties, step)) return [properties[step] as JsonSchema]

@@ -1,40 +1,40 @@
 import { isRecord } from '../core/json.ts'
 import { append } from '../core/long-lists.ts'
-import type { Finding } from './checks/finding.ts'
-import { inlineSecrets } from './checks/inline-secrets.ts'
+import type { ConfigFinding } from './checks/finding.ts'
+import { findInlineSecrets } from './checks/inline-secrets.ts'
 import { mappingFindings } from './checks/mapping.ts'
 import { clustersWithoutHosts, duplicateNames, unknownAlertingNames } from './checks/names.ts'
-import { sketch } from './checks/sketch.ts'
+import { outlineOf } from './checks/sketch.ts'
 import type { Configuration } from './configuration.ts'
 import { resolveConfiguration } from './configuration.ts'
 import { overlayEnvironment } from './environment/overlay.ts'
 import type { Environment } from './environment/variables.ts'
 import { allKeys, configurationJsonSchema, type JsonSchema } from './json-schema.ts'
 import { type Problem, sortProblems, type Warning } from './problem.ts'
-import { corrected } from './problems/corrections.ts'
+import { applyCorrections } from './problems/corrections.ts'
 import { issueProblems } from './problems/issues.ts'
-import { type Origins, type Places, placeWords, problemAt } from './problems/origins.ts'
+import { describeLocation, type Origins, problemAt, type ValueSources } from './problems/origins.ts'
 import { sentenceOf } from './problems/sentences.ts'
 import type { Registries } from './registry.ts'
 import { configurationSchema } from './schema/configuration.ts'
-import { asSeen } from './slips/as-seen.ts'
-import { explainSlips } from './slips/explain.ts'
-import type { Judge } from './slips/find.ts'
+import { normalizePastedText } from './slips/as-seen.ts'
+import { explainMistakes } from './slips/explain.ts'
+import type { TextChecker } from './slips/find.ts'
 import { readDocument, type SourceDocument } from './yaml/document.ts'
 
 /** The file and the environment merged, before defaults are applied. Secrets are still references. */
-export type Written = { readonly data: Record<string, unknown>; readonly origins: Origins }
+export type RawConfiguration = { readonly data: Record<string, unknown>; readonly origins: Origins }
 
-export type Loaded =
+export type LoadResult =
   | {
       readonly ok: true
       readonly configuration: Configuration
       readonly warnings: readonly Warning[]
-      readonly written: Written
+      readonly written: RawConfiguration
     }
   | { readonly ok: false; readonly problems: readonly Problem[] }
 
-export type Source = {
+export type ConfigurationSource = {
   /** The file name, used in messages and to resolve relative paths. It is undefined if there is no file. */
   readonly file?: string
   /** The content of the file. It is undefined if there is no file. */
@@ -43,7 +43,7 @@ export type Source = {
 }
 
 /** Longer files are not searched for typing mistakes, since they are unlikely to be written by hand. */
-const MAX_EXPLAINED = 64 * 1024
+const MAX_DIAGNOSED_LENGTH = 64 * 1024
 
 /**
  * Loads a configuration, and returns either the whole configuration or all of its problems. It does no I/O, does not
@@ -52,14 +52,14 @@ const MAX_EXPLAINED = 64 * 1024
  * A file that is valid as written is never reinterpreted. An invalid file is first normalized (invisible characters,
  * code fences) and, if it is still invalid, searched for typing mistakes.
  */
-export function loadConfiguration(source: Source, registries: Registries): Loaded {
+export function loadConfiguration(source: ConfigurationSource, registries: Registries): LoadResult {
   const { text, file = 'configuration' } = source
   const written = loadText(source, registries)
   if (written.ok || text === undefined) return written
-  const seen = asSeen(text)
+  const seen = normalizePastedText(text)
   const loaded = seen === text.replaceAll('\r\n', '\n') ? written : loadText({ ...source, text: seen }, registries)
-  if (loaded.ok || seen.length > MAX_EXPLAINED) return loaded
-  const judge: Judge = {
+  if (loaded.ok || seen.length > MAX_DIAGNOSED_LENGTH) return loaded
+  const judge: TextChecker = {
     parse(changed) {
       const { document, problems } = readDocument(changed, file)
       return { readable: document !== undefined, problems }
@@ -71,17 +71,17 @@ export function loadConfiguration(source: Source, registries: Registries): Loade
       return { readable: true, problems: tried.ok ? [] : tried.problems }
     },
   }
-  const knownKeys = composedFor(registries).keys()
-  return { ok: false, problems: sortProblems(explainSlips(seen, { file, judge, knownKeys })) }
+  const knownKeys = schemasFor(registries).keys()
+  return { ok: false, problems: sortProblems(explainMistakes(seen, { file, judge, knownKeys })) }
 }
 
-function loadText({ file, text, env }: Source, registries: Registries): Loaded {
+function loadText({ file, text, env }: ConfigurationSource, registries: Registries): LoadResult {
   const read = text === undefined ? { problems: [] } : readDocument(text, file ?? 'configuration')
   const document: SourceDocument | undefined = 'document' in read ? read.document : undefined
   if (text !== undefined && document === undefined) return { ok: false, problems: sortProblems(read.problems) }
   const overlaid = overlayEnvironment(withoutEmptySections(document?.data), env)
-  const places: Places = { document, origins: overlaid.origins }
-  const { parsed, data } = validated(overlaid.data, composedFor(registries).schema)
+  const places: ValueSources = { document, origins: overlaid.origins }
+  const { parsed, data } = validateWithCorrections(overlaid.data, schemasFor(registries).schema)
   const findings = findContradictions(data, registries)
   const problems = [...read.problems, ...overlaid.problems]
   if (parsed.success) {
@@ -94,7 +94,7 @@ function loadText({ file, text, env }: Source, registries: Registries): Loaded {
   } else {
     append(
       problems,
-      issueProblems(parsed.error.issues, data, places, () => composedFor(registries).described()),
+      issueProblems(parsed.error.issues, data, places, () => schemasFor(registries).described()),
     )
   }
   append(
@@ -107,11 +107,11 @@ function loadText({ file, text, env }: Source, registries: Registries): Loaded {
 const MAX_CORRECTIONS = 3
 
 /** Validates the data and corrects unambiguous values. It takes several passes, because one error can hide another. */
-function validated(given: unknown, schema: Composed['schema']) {
+function validateWithCorrections(given: unknown, schema: Schemas['schema']) {
   let data = given
   let parsed = schema.safeParse(data, { error: sentenceOf })
   for (let round = 0; !parsed.success && round < MAX_CORRECTIONS; round += 1) {
-    const meant = corrected(data, parsed.error.issues)
+    const meant = applyCorrections(data, parsed.error.issues)
     if (meant === undefined) break
     data = meant
     parsed = schema.safeParse(data, { error: sentenceOf })
@@ -125,41 +125,41 @@ function withoutEmptySections(data: unknown): unknown {
   return Object.fromEntries(Object.entries(data).filter(([, value]) => value !== null))
 }
 
-function findContradictions(data: unknown, registries: Registries): Finding[] {
-  const drawn = sketch(data)
+function findContradictions(data: unknown, registries: Registries): ConfigFinding[] {
+  const drawn = outlineOf(data)
   return [
     ...duplicateNames(drawn),
     ...unknownAlertingNames(drawn),
     ...clustersWithoutHosts(drawn),
     ...mappingFindings(drawn, registries),
-    ...inlineSecrets(data),
+    ...findInlineSecrets(data),
   ]
 }
 
-function findingProblem(finding: Finding, places: Places): Problem {
+function findingProblem(finding: ConfigFinding, places: ValueSources): Problem {
   const { path, first, message, ...rest } = finding
-  const words = first === undefined ? undefined : placeWords(places, first)
+  const words = first === undefined ? undefined : describeLocation(places, first)
   return problemAt(places, path, { ...rest, message: words === undefined ? message : `${message} (${words})` })
 }
 
-type Composed = {
+type Schemas = {
   readonly schema: ReturnType<typeof configurationSchema>
   readonly described: () => JsonSchema
   /** Returns every key that can appear anywhere in the file. */
   readonly keys: () => ReadonlySet<string>
 }
 
-const composed = new WeakMap<Registries, Composed>()
+const schemaCache = new WeakMap<Registries, Schemas>()
 
 /**
  * Returns the schemas for the registries. They are cached because building them takes milliseconds. The JSON Schema is
  * only needed for suggestions, so it is built lazily.
  */
-function composedFor(registries: Registries): Composed {
-  const known = composed.get(registries)
+function schemasFor(registries: Registries): Schemas {
+  const known = schemaCache.get(registries)
   if (known !== undefined) return known
   let described: JsonSchema | undefined
-  const made: Composed = {
+  const made: Schemas = {
     schema: configurationSchema(registries),
     described: () => {
       described ??= configurationJsonSchema(registries)
@@ -167,6 +167,6 @@ function composedFor(registries: Registries): Composed {
     },
     keys: () => allKeys(made.described()),
   }
-  composed.set(registries, made)
+  schemaCache.set(registries, made)
   return made
 }

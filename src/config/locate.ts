@@ -1,15 +1,15 @@
-import { type Environment, FILE_VARIABLE, givenVariables, variable } from './environment/variables.ts'
+import { type Environment, FILE_VARIABLE, givenVariables, readVariable } from './environment/variables.ts'
 
 /** The default state directory. */
-export const USUAL_STATE_DIRECTORY = '/var/lib/proxmox-watchdog'
+export const DEFAULT_STATE_DIRECTORY = '/var/lib/proxmox-watchdog'
 
 /** The configuration file of the systemd service. */
 export const SERVICE_FILE = '/etc/proxmox-watchdog/config.yaml'
 
-export const USUAL_FILES = ['./proxmox-watchdog.yaml', SERVICE_FILE] as const
+export const DEFAULT_CONFIG_FILES = ['./proxmox-watchdog.yaml', SERVICE_FILE] as const
 
 /** A `named` file must exist. A `usual` file is one that was found at a default path. */
-export type Located =
+export type LocatedFile =
   | { readonly how: 'named'; readonly file: string; readonly by: '--config' | typeof FILE_VARIABLE }
   | { readonly how: 'usual'; readonly file: string }
   | { readonly how: 'none' }
@@ -19,11 +19,11 @@ export function locateFile(
   wanted: string | undefined,
   env: Environment,
   fileExists: (file: string) => boolean,
-): Located {
+): LocatedFile {
   if (wanted !== undefined) return { how: 'named', file: wanted, by: '--config' }
-  const named = variable(env, FILE_VARIABLE)
+  const named = readVariable(env, FILE_VARIABLE)
   if (named !== undefined) return { how: 'named', file: named, by: FILE_VARIABLE }
-  const file = USUAL_FILES.find(fileExists)
+  const file = DEFAULT_CONFIG_FILES.find(fileExists)
   return file === undefined ? { how: 'none' } : { how: 'usual', file }
 }
 

@@ -1,4 +1,4 @@
-import { type Finding, unknownName } from './checks/finding.ts'
+import { type ConfigFinding, describeUnknownName } from './checks/finding.ts'
 import type { ParsedFile } from './schema/configuration.ts'
 import { netconsole } from './schema/proxmox.ts'
 
@@ -21,7 +21,7 @@ export function clusterHosts({ hosts, proxmox }: Clusters): readonly string[] {
   return hosts.filter((host) => proxmox.some(({ cluster }) => cluster === host.cluster)).map(({ name }) => name)
 }
 
-export function nodesFindings(parsed: ParsedFile): Finding[] {
+export function nodesFindings(parsed: ParsedFile): ConfigFinding[] {
   const { nodes } = parsed
   if (nodes === undefined) return []
   if (nodes.hosts === undefined && clusterHosts(parsed).length === 0) {
@@ -31,7 +31,9 @@ export function nodesFindings(parsed: ParsedFile): Finding[] {
   const known = parsed.hosts.map(({ name }) => name)
   const unknown = (names: readonly string[], ...path: string[]) =>
     names.flatMap((name, index) =>
-      known.includes(name) ? [] : [{ path: ['nodes', ...path, index], ...unknownName('host', name, known, 'hosts') }],
+      known.includes(name)
+        ? []
+        : [{ path: ['nodes', ...path, index], ...describeUnknownName('host', name, known, 'hosts') }],
     )
   return [...unknown(nodes.hosts ?? [], 'hosts'), ...unknown(nodes.bootGate.except, 'bootGate', 'except')]
 }

@@ -1,15 +1,15 @@
 import { isUtf8 } from 'node:buffer'
 import type { Result } from '../core/result.ts'
 
-export type SavedText = Result<{ text: string }>
+export type DecodedText = Result<{ text: string }>
 
 /** Decodes a file as UTF-8, or as UTF-16 (written by Notepad and PowerShell), and drops the byte order mark. */
 export function decodeText(bytes: Uint8Array): string {
-  return new TextDecoder(unicodeOf(bytes)).decode(bytes)
+  return new TextDecoder(detectEncoding(bytes)).decode(bytes)
 }
 
 /** Detects UTF-16 by its byte order mark, or by the zero byte next to every ASCII character. */
-function unicodeOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
+function detectEncoding(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   const [first, second] = bytes
   if (first === 0xfe && second === 0xff) return 'utf-16be'
   const isPaired = bytes.length >= 2 && bytes.length % 2 === 0
@@ -24,9 +24,9 @@ function unicodeOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
  * Decodes a configuration file. Characters from a legacy code page are tolerated only in comments, because the bytes do
  * not reveal which code page was used.
  */
-export function configurationText(bytes: Uint8Array): SavedText {
-  const isUnicode = unicodeOf(bytes) !== 'utf-8' || isUtf8(bytes)
-  const sentence = isUnicode ? undefined : foreignLetter(bytes, withoutComment)
+export function configurationText(bytes: Uint8Array): DecodedText {
+  const isUnicode = detectEncoding(bytes) !== 'utf-8' || isUtf8(bytes)
+  const sentence = isUnicode ? undefined : describeEncodingError(bytes, withoutComment)
   return sentence === undefined ? { ok: true, text: decodeText(bytes) } : { ok: false, sentence }
 }
 
@@ -37,7 +37,7 @@ const withoutComment = (line: string) =>
  * Returns a message that locates the first character that is not valid UTF-8, or undefined if there is none. `lookedAt`
  * selects the part of each line to check.
  */
-export function foreignLetter(bytes: Uint8Array, lookedAt = (line: string) => line): string | undefined {
+export function describeEncodingError(bytes: Uint8Array, lookedAt = (line: string) => line): string | undefined {
   // Latin-1 maps each byte to one character, so columns can be counted.
   const text = Buffer.from(bytes).toString('latin1')
   for (const [index, line] of text.split(/\r\n?|\n/).entries()) {

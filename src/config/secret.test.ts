@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, describe, expect, it } from 'vitest'
-import { oddityOf, Secret, type SecretForm, SecretMissing } from './secret.ts'
+import { findSecretProblem, Secret, type SecretForm, SecretMissing } from './secret.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'secret-'))
 const file = join(directory, 'secret')
@@ -84,7 +84,7 @@ describe('mistakes in a secret', () => {
     ['https://bücher.example/x', 'token', undefined, ''],
     ['https://example.org/a b', 'token', false, 'not allowed in a URL'],
   ])('the secret %j in the form %s is classified without being quoted', (secret, form, usable, words) => {
-    const odd = oddityOf(secret, form)
+    const odd = findSecretProblem(secret, form)
     expect([odd?.usable, odd?.words ?? '']).toEqual([usable, expect.stringContaining(words)])
     expect(`${odd?.words} ${odd?.remedy}`).not.toContain('s3')
   })

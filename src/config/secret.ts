@@ -28,20 +28,20 @@ export class Secret implements Revealable {
   reveal(): string {
     if ('env' in this.source) {
       const { env } = this.source
-      return this.#given(process.env[env] ?? '', `the environment variable ${env}`, 'is not set')
+      return this.#validated(process.env[env] ?? '', `the environment variable ${env}`, 'is not set')
     }
     const { file } = this.source
-    return this.#given(this.#text(file), `the file ${file}`, 'is empty')
+    return this.#validated(this.#readFile(file), `the file ${file}`, 'is empty')
   }
 
-  #given(text: string, place: string, ifNothing: string): string {
-    const value = secretIn(text, this.form)
+  #validated(text: string, place: string, ifNothing: string): string {
+    const value = trimSecret(text, this.form)
     if (value === '') throw new SecretMissing(`${place} ${ifNothing}`)
     if (value === PLACEHOLDER) throw new SecretMissing(`${place} still holds ${PLACEHOLDER} instead of the secret`)
     return value
   }
 
-  #text(file: string): string {
+  #readFile(file: string): string {
     try {
       return decodeText(readFileSync(file))
     } catch (error) {
@@ -60,7 +60,7 @@ export class Secret implements Revealable {
 }
 
 /** A part of a secret that has been read, such as the token in a URL. Printing it never shows the value. */
-export class Disclosed implements Revealable {
+export class InMemorySecret implements Revealable {
   readonly #value: string
 
   constructor(value: string) {
@@ -102,7 +102,7 @@ const BYTE_ORDER_MARK = '\uFEFF'
  * Strips the byte order mark and the surrounding line breaks, which cannot be part of a typed password. Leading and
  * trailing spaces are stripped only if the form does not allow them.
  */
-function secretIn(text: string, form: SecretForm): string {
+function trimSecret(text: string, form: SecretForm): string {
   const marked = text.startsWith(BYTE_ORDER_MARK) ? text.slice(1) : text
   const line = marked.replace(/^\s*[\r\n]/, '').replace(/[\r\n]\s*$/, '')
   return form === 'text' ? line : line.trim()
@@ -112,15 +112,15 @@ function secretIn(text: string, form: SecretForm): string {
  * A probable mistake in a secret. `words` continues a sentence that starts with the secret's name, and never contains
  * any part of the secret.
  */
-export type Oddity = { readonly usable: boolean; readonly words: string; readonly remedy: string }
+export type SecretProblem = { readonly usable: boolean; readonly words: string; readonly remedy: string }
 
 const SAVE_AGAIN = 'Save it again as one line of UTF-8.'
 
-export function oddityOf(secret: string, form: SecretForm): Oddity | undefined {
-  const never = (words: string, remedy = SAVE_AGAIN): Oddity => ({ usable: false, words, remedy })
+export function findSecretProblem(secret: string, form: SecretForm): SecretProblem | undefined {
+  const never = (words: string, remedy = SAVE_AGAIN): SecretProblem => ({ usable: false, words, remedy })
   if (secret.includes('\uFFFD')) return never('contains bytes that are not valid UTF-8')
   if (/[\r\n]/.test(secret)) return never('has more than one line', 'Leave only the secret in it, on one line.')
-  if (form !== 'text') return oddHeader(secret, form)
+  if (form !== 'text') return findHeaderProblem(secret, form)
   const remedy = 'If that is not intended, remove it there.'
   if (/^\s|\s$/.test(secret)) {
     const where = /\s$/.test(secret) ? 'ends' : 'begins'
@@ -145,7 +145,7 @@ export function oddityOf(secret: string, form: SecretForm): Oddity | undefined {
   }
 }
 
-function oddHeader(secret: string, form: 'header' | 'token'): Oddity | undefined {
+function findHeaderProblem(secret: string, form: 'header' | 'token'): SecretProblem | undefined {
   // A URL may contain non-ASCII characters, because they are percent-encoded later.
   const isAddress = /^[a-z][a-z0-9+.-]*:\/\//i.test(secret)
   const wrong = (isAddress ? /[\p{Cc}\p{Cf}\s]/u : form === 'token' ? /[^\x21-\x7e]/u : /[^\x20-\x7e]/u).exec(
@@ -166,10 +166,10 @@ function codePoint(character: string): string {
   return `the character U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`
 }
 
-export type PlacedSecret = { readonly path: string; readonly secret: Secret }
+export type SecretAtPath = { readonly path: string; readonly secret: Secret }
 
 /** Returns every secret in `settings`, together with its path. */
-export function secretsOf(settings: unknown, path: Path = []): PlacedSecret[] {
+export function secretsOf(settings: unknown, path: Path = []): SecretAtPath[] {
   if (settings instanceof Secret) return [{ path: formatPath(path), secret: settings }]
   if (typeof settings !== 'object' || settings === null) return []
   return Object.entries(settings).flatMap(([key, value]) => secretsOf(value, [...path, key]))

@@ -2,7 +2,7 @@ import { Document, isCollection, isMap, isScalar, isSeq, type Node, visit } from
 import { isRecord } from '../core/json.ts'
 import type { Configuration } from './configuration.ts'
 import { alternatives, configurationJsonSchema, type JsonSchema } from './json-schema.ts'
-import type { Written } from './load.ts'
+import type { RawConfiguration } from './load.ts'
 import type { Path } from './path.ts'
 import type { Registries } from './registry.ts'
 import { formatDuration } from './values.ts'
@@ -13,14 +13,18 @@ const MAX_FLOW_ITEMS = 4
  * Renders the effective configuration as YAML that can be loaded again. Defaults are written out, and comments mark the
  * values that did not come from the file. Secrets remain references.
  */
-export function showConfiguration(configuration: Configuration, written: Written, registries: Registries): string {
-  const { data, remarks } = complete(configuration, written, configurationJsonSchema(registries))
+export function showConfiguration(
+  configuration: Configuration,
+  written: RawConfiguration,
+  registries: Registries,
+): string {
+  const { data, remarks } = fillDefaults(configuration, written, configurationJsonSchema(registries))
   const document = new Document(data, { aliasDuplicateObjects: false })
   const origin = configuration.file === undefined ? 'the environment' : configuration.file
   document.commentBefore = ` The effective configuration, from ${origin}.`
   const remarked = remarks.map(({ path, remark }) => ({ node: document.getIn(path, true) as Node | undefined, remark }))
   for (const { node, remark } of remarked) if (isScalar(node)) node.comment = ` ${remark}`
-  visit(document, { Collection: (_key, node) => shorten(node) })
+  visit(document, { Collection: (_key, node) => useFlowStyleIfShort(node) })
   for (const { node, remark } of remarked) {
     if (!isCollection(node)) continue
     if (node.flow === true) node.comment = ` ${remark}`
@@ -30,7 +34,7 @@ export function showConfiguration(configuration: Configuration, written: Written
 }
 
 /** Puts short collections, such as an outlet or a secret, on one line unless they contain a comment. */
-function shorten(node: Node): void {
+function useFlowStyleIfShort(node: Node): void {
   if (isMap(node)) node.flow = isShortMap(node)
   if (isSeq(node)) node.flow = node.items.length <= MAX_FLOW_ITEMS && node.items.every(isFlowItem)
 }
@@ -45,7 +49,7 @@ function isFlowItem(node: unknown): boolean {
   return isPlainScalar(node) || isShortMap(node)
 }
 
-export type Completed = {
+export type DataWithDefaults = {
   /** The data as it would appear in a file, with durations as strings and secrets as references. */
   readonly data: Record<string, unknown>
   /** The origin of each value that did not come from the file. */
@@ -53,7 +57,7 @@ export type Completed = {
 }
 
 /** Fills in all defaults, so that the data describes the whole effective configuration. */
-function complete(configuration: Configuration, written: Written, schema: JsonSchema): Completed {
+function fillDefaults(configuration: Configuration, written: RawConfiguration, schema: JsonSchema): DataWithDefaults {
   const remarks: { path: Path; remark: string }[] = []
   const walk = (value: unknown, described: JsonSchema, path: Path): unknown => {
     const variable = written.origins.exactly(path)

@@ -1,5 +1,5 @@
 import type { UpdatesPolicy } from '../core/state/features/updates.ts'
-import { type Finding, unknownName } from './checks/finding.ts'
+import { type ConfigFinding, describeUnknownName } from './checks/finding.ts'
 import { exactly } from './exactly.ts'
 import type { ParsedFile } from './schema/configuration.ts'
 
@@ -15,15 +15,15 @@ function hostsWithSsh({ hosts, proxmox }: ParsedFile): readonly string[] {
 }
 
 /** Finds hosts that cannot be updated and settings that can never take effect. */
-export function updatesFindings(parsed: ParsedFile): Finding[] {
+export function updatesFindings(parsed: ParsedFile): ConfigFinding[] {
   const policy = resolveUpdates(parsed)
   if (policy === undefined) return []
   const { hosts, canary, automatic, windows } = policy
   const known = parsed.hosts.map(({ name }) => name)
   const reachable = hostsWithSsh(parsed)
-  const findings = (parsed.updates?.hosts ?? []).flatMap((host, index): Finding[] => {
+  const findings = (parsed.updates?.hosts ?? []).flatMap((host, index): ConfigFinding[] => {
     const path = ['updates', 'hosts', index]
-    if (!known.includes(host)) return [{ path, ...unknownName('host', host, known, 'hosts') }]
+    if (!known.includes(host)) return [{ path, ...describeUnknownName('host', host, known, 'hosts') }]
     if (hosts.indexOf(host) < index) return [{ path, message: `${host} is listed twice` }]
     return reachable.includes(host) ? [] : [{ path, message: `the cluster of ${host} needs \`ssh\` under \`proxmox\`` }]
   })
@@ -34,7 +34,7 @@ export function updatesFindings(parsed: ParsedFile): Finding[] {
     })
   } else if (canary !== undefined && !hosts.includes(canary.host)) {
     const path = ['updates', 'canary', 'host']
-    findings.push({ path, ...unknownName('host to update', canary.host, hosts, 'updates.hosts') })
+    findings.push({ path, ...describeUnknownName('host to update', canary.host, hosts, 'updates.hosts') })
   }
   if (automatic && windows.length === 0) {
     findings.push({

@@ -14,15 +14,15 @@ export function resolveUps(parsed: ParsedFile) {
     pollMs,
     policy: exactly<UpsPolicy>()({
       units: units.map(({ server, port, upsName, login, tls, ...unit }) => unit),
-      hosts: hosts.map((entry) => fedHost(parsed, entry)),
-      stages: stages.length === 0 ? usualStages(hosts, primary) : stages,
+      hosts: hosts.map((entry) => resolvePoweredHost(parsed, entry)),
+      stages: stages.length === 0 ? defaultStages(hosts, primary) : stages,
       ...plan,
     }),
   }
 }
 
 /** Returns the default stages, which shut down the secondary hosts after 5 minutes and the primary hosts after 15. */
-function usualStages(fed: ParsedFile['ups']['hosts'], primary: readonly string[]) {
+function defaultStages(fed: ParsedFile['ups']['hosts'], primary: readonly string[]) {
   const names = fed.map(({ host }) => host)
   const last = primary.length > 0 ? primary : names.slice(0, 1)
   const secondaries = names.filter((name) => !last.includes(name))
@@ -35,7 +35,7 @@ function usualStages(fed: ParsedFile['ups']['hosts'], primary: readonly string[]
 }
 
 /** Derives the default shutdown and start methods from what the host has: an API, SSH or an outlet. */
-function fedHost(parsed: ParsedFile, entry: ParsedFile['ups']['hosts'][number]) {
+function resolvePoweredHost(parsed: ParsedFile, entry: ParsedFile['ups']['hosts'][number]) {
   const host = parsed.hosts.find(({ name }) => name === entry.host)
   const proxmox = parsed.proxmox.find(({ cluster }) => cluster === host?.cluster)
   const ways = [

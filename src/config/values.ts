@@ -98,8 +98,8 @@ export const macAddress = () =>
 export const port = () => z.int().min(1).max(65_535)
 
 /** The start of the error message for an invalid address. */
-export const AN_ADDRESS = 'a host name or an IP address is expected'
-const ADDRESS_EXPECTED = `${AN_ADDRESS}, without scheme and port`
+export const ADDRESS_EXPECTED_PREFIX = 'a host name or an IP address is expected'
+const ADDRESS_EXPECTED = `${ADDRESS_EXPECTED_PREFIX}, without scheme and port`
 const HOST_NAME = /^(?=.{1,253}$)[A-Za-z0-9](?:[A-Za-z0-9_-]{0,62})(?:\.[A-Za-z0-9_-]{1,63})*\.?$/
 
 /** Reports whether `text` is an IP address or a host name. A mistyped address such as `192.168.1.300` is neither. */
@@ -109,12 +109,12 @@ export function isNetworkAddress(text: string): boolean {
 
 /** `init` writes this placeholder for addresses that it does not know. */
 const ADDRESS_PLACEHOLDER = 'ADDRESS'
-const STILL_TO_FILL = `${ADDRESS_PLACEHOLDER} is a placeholder: write the IP address or the name of the machine in its place`
+const PLACEHOLDER_MESSAGE = `${ADDRESS_PLACEHOLDER} is a placeholder: write the IP address or the name of the machine in its place`
 
 export const networkAddress = () =>
   z
     .string({ error: ADDRESS_EXPECTED })
-    .refine((text) => text !== ADDRESS_PLACEHOLDER, { error: STILL_TO_FILL, abort: true })
+    .refine((text) => text !== ADDRESS_PLACEHOLDER, { error: PLACEHOLDER_MESSAGE, abort: true })
     .refine(isNetworkAddress, ADDRESS_EXPECTED)
 
 /**
@@ -124,7 +124,7 @@ export function isUsableKey(name: string): boolean {
   return !(name in Object.prototype)
 }
 
-export const UNUSABLE_KEY = 'this name is reserved; choose another'
+export const RESERVED_NAME_MESSAGE = 'this name is reserved; choose another'
 
 /** The error message for a name with invalid characters. */
 export const NAME_EXPECTED =
@@ -138,4 +138,4 @@ export const entryName = () =>
   z
     .string({ error: 'a name is expected' })
     .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, NAME_EXPECTED)
-    .refine(isUsableKey, UNUSABLE_KEY)
+    .refine(isUsableKey, RESERVED_NAME_MESSAGE)

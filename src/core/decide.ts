@@ -1,34 +1,34 @@
 import { announce } from './alerts/own/announce.ts'
-import { freshOf, observeProbed, observeRound, voidAfterGap } from './evidence/observe.ts'
+import { discardEvidenceAfterStall, freshEvidence, observeProbed, observeRound } from './evidence/observe.ts'
 import { advanceOperations } from './operations/advance.ts'
 import { observeForOperations } from './operations/mapping.ts'
-import { takeResult } from './operations/results.ts'
-import { takeOrder } from './orders/take-order.ts'
+import { handleCommandResult } from './operations/results.ts'
+import { handleOrder } from './orders/take-order.ts'
 import { count } from './phrase.ts'
 import { arbitrate } from './power/arbiter.ts'
-import { reportOutletDoubts } from './power/outlet-doubts.ts'
+import { reportOutletConflicts } from './power/outlet-doubts.ts'
 import { observeDevice, observeDeviceFailure } from './power/outlets.ts'
 import { expireRequests } from './power/requests.ts'
 import { recover } from './recovery/recover.ts'
-import { prepareToStop, takeBreadcrumbs, takeOver } from './restart.ts'
+import { handleLateBreadcrumbs, prepareToStop, resumeAfterRestart } from './restart.ts'
 import { Draft } from './state/draft.ts'
 import { feedsOf, metaOf, roundOf } from './state/initial.ts'
 import type { Decision, Feeds, Input, State } from './state/types.ts'
 import type { At } from './time.ts'
-import { takeReadings } from './ups/battery/units.ts'
+import { recordUpsReadings } from './ups/battery/units.ts'
 import { withLastRunning } from './ups/guests/progress.ts'
 import { stepPower } from './ups/step.ts'
 
 /** A step of the decision that the caller injects, so that its code is loaded only if the feature is configured. */
-export type Slice = (draft: Draft, input: Input) => void
+export type DecisionStep = (draft: Draft, input: Input) => void
 
 /**
  * Computes the state changes, the events and the effects to run after the commit. It is synchronous and deterministic.
  * The steps run in a fixed order, and each sees the changes of the earlier ones.
  */
-export function decide(state: State, input: Input, now: At, stepUpdates?: Slice): Decision {
+export function decide(state: State, input: Input, now: At, stepUpdates?: DecisionStep): Decision {
   const draft = new Draft(state, now)
-  if (input.kind !== 'started') voidAfterGap(draft)
+  if (input.kind !== 'started') discardEvidenceAfterStall(draft)
   observe(draft, input)
   if (!roundOf(draft.state).stopping) stepPower(draft, input)
   stepUpdates?.(draft, input)
@@ -46,18 +46,18 @@ export function decide(state: State, input: Input, now: At, stepUpdates?: Slice)
 export function observe(draft: Draft, input: Input): void {
   switch (input.kind) {
     case 'started':
-      return takeOver(draft, input)
+      return resumeAfterRestart(draft, input)
     case 'marks-found':
-      return takeBreadcrumbs(draft, input.breadcrumbs)
+      return handleLateBreadcrumbs(draft, input.breadcrumbs)
     case 'configured':
-      return configured(draft, input.moved ?? [])
+      return applyNewConfiguration(draft, input.moved ?? [])
     case 'round': {
-      const answers = Map.groupBy(freshOf(draft, input.evidence), ({ host }) => host)
+      const answers = Map.groupBy(freshEvidence(draft, input.evidence), ({ host }) => host)
       observeRound(draft, input.round, answers)
       return observeForOperations(draft, answers)
     }
     case 'probed': {
-      const byHost = Map.groupBy(freshOf(draft, input.evidence), ({ host }) => host)
+      const byHost = Map.groupBy(freshEvidence(draft, input.evidence), ({ host }) => host)
       observeProbed(draft, byHost)
       return observeForOperations(draft, byHost)
     }
@@ -69,13 +69,13 @@ export function observe(draft: Draft, input: Input): void {
       for (const look of input.looks) observe(draft, look)
       return
     case 'command-result':
-      return takeResult(draft, input.command, input.result)
+      return handleCommandResult(draft, input.command, input.result)
     case 'operator':
-      return takeOrder(draft, input.order)
+      return handleOrder(draft, input.order)
     case 'fed':
-      return takeFeeds(draft, input.feeds)
+      return recordFeeds(draft, input.feeds)
     case 'ups-read':
-      return takeReadings(draft, input.readings)
+      return recordUpsReadings(draft, input.readings)
     case 'power-site':
       return draft.put('powerSites', input.site.cluster, withLastRunning(input.site, draft.state))
     case 'service-changes':
@@ -95,7 +95,7 @@ export function observe(draft: Draft, input: Input): void {
     case 'observed':
     // The update and power failure plans handle these inputs.
     case 'update-order':
-    case 'update-sight':
+    case 'update-observation':
     case 'action-result':
     // `decidePaired` handles this input.
     case 'pair':
@@ -108,7 +108,7 @@ export function observe(draft: Draft, input: Input): void {
  * Stores the feeds. The cluster size is persisted, because after a restart a dead single node cannot report that it has
  * no peers.
  */
-function takeFeeds(draft: Draft, feeds: Feeds): void {
+function recordFeeds(draft: Draft, feeds: Feeds): void {
   const before = feedsOf(draft.state).peers
   const dated = Object.entries(feeds.peers).map(([cluster, view]) => {
     if (view.storageTrouble === undefined) return [cluster, view]
@@ -125,7 +125,7 @@ function takeFeeds(draft: Draft, feeds: Feeds): void {
 }
 
 /** Discards the observations of removed or readdressed hosts after the engine has put a new policy into the state. */
-function configured(draft: Draft, moved: readonly string[]): void {
+function applyNewConfiguration(draft: Draft, moved: readonly string[]): void {
   const names = new Set(draft.state.policy.hosts.map(({ name }) => name))
   for (const host of Object.keys(draft.state.hostsNow)) if (!names.has(host)) draft.put('hostsNow', host, undefined)
   for (const host of moved) draft.put('hostsNow', host, undefined)
@@ -133,7 +133,7 @@ function configured(draft: Draft, moved: readonly string[]): void {
     'configuration-loaded',
     `The configuration was loaded with ${count(names.size, 'host')} in ${draft.state.policy.mode} mode.`,
   )
-  reportOutletDoubts(draft)
+  reportOutletConflicts(draft)
 }
 
 function observeStore(draft: Draft, ok: boolean, sentence: string): void {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { clip, cutBelow, widthOf, wrap, wrapLines } from './layout.ts'
+import { clip, truncateLines, widthOf, wrap, wrapLines } from './layout.ts'
 
 describe('terminal layout', () => {
   it('a long line is wrapped between words, and its continuation is indented', () => {
@@ -21,11 +21,11 @@ describe('terminal layout', () => {
 
   it('text is not wrapped if the terminal has no width limit', () => {
     const long = 'word '.repeat(100)
-    expect([wrapLines(long, 0), clip(long, 0), cutBelow(long, 0)]).toEqual([long, long, long])
+    expect([wrapLines(long, 0), clip(long, 0), truncateLines(long, 0)]).toEqual([long, long, long])
   })
 
   it('text with too many lines is truncated with a note', () => {
-    expect(cutBelow('a\nb\nc\nd', 3)).toBe('a\nb\n... 2 more lines')
-    expect(cutBelow('a\nb\nc', 3)).toBe('a\nb\nc')
+    expect(truncateLines('a\nb\nc\nd', 3)).toBe('a\nb\n... 2 more lines')
+    expect(truncateLines('a\nb\nc', 3)).toBe('a\nb\nc')
   })
 })

@@ -1,21 +1,21 @@
 /** This file measures, wraps and truncates text for a terminal. */
 
-const STYLES = /\p{Cc}\[[\d;]+m/gu
-const NO_PLACE = /\p{Mn}|\u200d/gu
-const TWO_PLACES =
+const ANSI_STYLES = /\p{Cc}\[[\d;]+m/gu
+const ZERO_WIDTH = /\p{Mn}|\u200d/gu
+const DOUBLE_WIDTH =
   /[\p{Emoji_Presentation}\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60]/u
 
 /** Matches the space between a number and its unit, where a line must not break. */
 const BEFORE_UNIT = /(?<=\d) (?=(?:%|m?s|min|h|d|W|[KMGTP]?i?B(?:\/s)?)(?![\w/]))/g
-const GLUE = '\u00a0'
+const NO_BREAK_SPACE = '\u00a0'
 
 /**
  * Returns the width of a text in terminal columns. Colour codes take none; emoji and East Asian characters take two.
  */
 export function widthOf(text: string): number {
   let width = 0
-  for (const character of text.replaceAll(STYLES, '').replaceAll(NO_PLACE, '')) {
-    width += TWO_PLACES.test(character) ? 2 : 1
+  for (const character of text.replaceAll(ANSI_STYLES, '').replaceAll(ZERO_WIDTH, '')) {
+    width += DOUBLE_WIDTH.test(character) ? 2 : 1
   }
   return width
 }
@@ -27,7 +27,7 @@ export function widthOf(text: string): number {
 export function wrap(text: string, columns: number, indent: string): string {
   if (columns === 0 || widthOf(text) <= columns) return text
   const lead = /^ */.exec(text)?.[0] ?? ''
-  const [first = '', ...words] = text.slice(lead.length).replaceAll(BEFORE_UNIT, GLUE).split(' ')
+  const [first = '', ...words] = text.slice(lead.length).replaceAll(BEFORE_UNIT, NO_BREAK_SPACE).split(' ')
   const lines: string[] = []
   let line = lead + first
   for (const word of words) {
@@ -38,7 +38,7 @@ export function wrap(text: string, columns: number, indent: string): string {
       line += ` ${word}`
     }
   }
-  return [...lines, line.trimEnd()].join('\n').replaceAll(GLUE, ' ')
+  return [...lines, line.trimEnd()].join('\n').replaceAll(NO_BREAK_SPACE, ' ')
 }
 
 /** Wraps each long line, and indents its continuation by two more spaces. */
@@ -51,7 +51,7 @@ export function wrapLines(text: string, columns: number): string {
 }
 
 /** Truncates a text to `rows` lines. The last line says how many were omitted. */
-export function cutBelow(text: string, rows: number): string {
+export function truncateLines(text: string, rows: number): string {
   const lines = text.split('\n')
   if (rows <= 0 || lines.length <= rows) return text
   const shown = lines.slice(0, Math.max(1, rows - 1))

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { list, spell } from './phrase.ts'
+import { durationText, list } from './phrase.ts'
 
 test.each([
   [-5, '0 s'],
@@ -12,7 +12,7 @@ test.each([
   [7_260_000, '2 h 1 min'],
   [172_800_000, '2 d 0 h'],
   [180_000_000, '2 d 2 h'],
-])('a duration of %i ms is formatted as %s', (ms, text) => expect(spell(ms)).toBe(text))
+])('a duration of %i ms is formatted as %s', (ms, text) => expect(durationText(ms)).toBe(text))
 
 test.each([
   [[], ''],

@@ -1,7 +1,7 @@
 /** This file formats durations and lists for messages. */
 
 /** Formats a duration in milliseconds, such as `1 min 35 s` for 95000 or `10 min` for 600000. */
-export function spell(ms: number): string {
+export function durationText(ms: number): string {
   // Timeouts can be set as low as 100 ms, and must not read as 0 s.
   if (ms >= 100 && ms < 500) return `${Math.round(ms)} ms`
   const seconds = Math.max(0, Math.round(ms / 1000))
@@ -20,7 +20,7 @@ export function list(words: readonly string[]): string {
 }
 
 /** Removes the final full stop, so that a sentence can be embedded in another. */
-export function clause(sentence: string): string {
+export function asClause(sentence: string): string {
   return sentence.replace(/\.+$/, '')
 }
 

@@ -1,12 +1,12 @@
-import { slowestMs } from './operations/command.ts'
-import { toAllOn } from './operations/turning-off.ts'
-import { spell } from './phrase.ts'
-import { reportOutletDoubts } from './power/outlet-doubts.ts'
+import { slowestCommandMsOf } from './operations/command.ts'
+import { startTurningOn } from './operations/turning-off.ts'
+import { durationText } from './phrase.ts'
+import { reportOutletConflicts } from './power/outlet-doubts.ts'
 import { deviceOf, hostsOn } from './power/outlets.ts'
 import { endRequest } from './power/requests.ts'
 import { currentHost, liveRun } from './queries/live-update.ts'
 import { liveOutage } from './queries/supply.ts'
-import { adoptProofs } from './recovery/verification.ts'
+import { migrateProvenOutlets } from './recovery/verification.ts'
 import type { Draft } from './state/draft.ts'
 import { type Leg, OPERATION_NAMES, outletKey, type PowerOperation } from './state/features/power.ts'
 import { metaOf, roundOf } from './state/initial.ts'
@@ -18,23 +18,23 @@ type Started = Extract<Input, { kind: 'started' }>
 /**
  * Resumes the work of an earlier process. Its commands are discarded, and outlets that it turned off will be turned on.
  */
-export function takeOver(draft: Draft, { breadcrumbs, storeLost, unreadBreadcrumbs }: Started): void {
+export function resumeAfterRestart(draft: Draft, { breadcrumbs, storeLost, unreadBreadcrumbs }: Started): void {
   const { epoch } = metaOf(draft.state)
   draft.putMeta({ epoch: epoch + 1, ...(storeLost === undefined ? {} : { forcedDryRun: storeLost }) })
   noteBoot(draft)
   const open = Object.values(draft.state.intents)
   draft.report(
     'watchdog-started',
-    `The watchdog started (${draft.state.policy.mode}), ${describeOpen(draft.state, open)}.`,
+    `The watchdog started (${draft.state.policy.mode}), ${describeUnfinishedWork(draft.state, open)}.`,
   )
-  adoptProofs(draft)
-  reportOutletDoubts(draft)
+  migrateProvenOutlets(draft)
+  reportOutletConflicts(draft)
   if (storeLost !== undefined) draft.report('store-corrupt', storeLost)
   for (const { id } of Object.values(draft.state.commands)) draft.put('commands', id, undefined)
   for (const operation of open) resumeOperation(draft, operation)
   reserveIds(draft, breadcrumbs, unreadBreadcrumbs?.lastId ?? 0)
   if (unreadBreadcrumbs !== undefined) draft.putRound({ marksUnread: true })
-  honourAll(draft, breadcrumbs)
+  processBreadcrumbs(draft, breadcrumbs)
   draft.wakeIn(0)
 }
 
@@ -53,7 +53,7 @@ function noteBoot(draft: Draft): void {
  * Processes breadcrumbs that were too numerous to read at start-up. Their outlets may have been mistaken for ones
  * turned off by hand in the meantime, which is corrected here.
  */
-export function takeBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
+export function handleLateBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
   const { startedAt, marksUnread } = roundOf(draft.state)
   for (const ref of breadcrumbs) {
     const record = draft.state.outlets[outletKey(ref)]
@@ -62,11 +62,11 @@ export function takeBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcr
     draft.put('outlets', record.key, { ...record, personOffSince: undefined })
   }
   if (marksUnread === true) draft.putRound({ marksUnread: false })
-  honourAll(draft, breadcrumbs)
+  processBreadcrumbs(draft, breadcrumbs)
   draft.wakeIn(0)
 }
 
-function describeOpen(state: State, open: readonly PowerOperation[]): string {
+function describeUnfinishedWork(state: State, open: readonly PowerOperation[]): string {
   const run = liveRun(state)
   const updated = run && currentHost(run)
   const work = [
@@ -92,7 +92,7 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
     // A command that was in flight may still take effect, so the outlet is read first.
     const out = leg.step === 'turning-off' || leg.command !== undefined
     const mayLand = out && leg.offCommittedAt !== undefined
-    const until = later(draft.now, slowestMs(draft, leg))
+    const until = later(draft.now, slowestCommandMsOf(draft, leg))
     return {
       ...leg,
       // An outlet that was on before the restart is verified again before the operation finishes.
@@ -124,13 +124,13 @@ function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastI
 }
 
 /** Removes the breadcrumbs that are obsolete, and turns on the outlets of the others. */
-function honourAll(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
+function processBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
   const live = new Set(Object.keys(draft.state.intents))
   const served = new Set<string>()
   for (const crumb of breadcrumbs) {
     if (live.has(crumb.intent)) continue
-    if (isServed(draft.state, crumb)) served.add(crumb.intent)
-    else honour(draft, crumb)
+    if (isBreadcrumbObsolete(draft.state, crumb)) served.add(crumb.intent)
+    else restoreFromBreadcrumb(draft, crumb)
   }
   for (const operation of served) {
     if (draft.state.intents[operation] === undefined) draft.effect({ kind: 'breadcrumb-remove', intent: operation })
@@ -138,7 +138,7 @@ function honourAll(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void 
 }
 
 /** Reports whether a breadcrumb is obsolete, because another operation has the outlet or it is off on purpose. */
-function isServed(state: State, { intent: operation, device, outlet }: FoundBreadcrumb): boolean {
+function isBreadcrumbObsolete(state: State, { intent: operation, device, outlet }: FoundBreadcrumb): boolean {
   const key = outletKey({ device, outlet })
   const record = state.outlets[key]
   if (record?.offOnPurpose !== undefined || record?.personOffSince !== undefined) return true
@@ -148,7 +148,7 @@ function isServed(state: State, { intent: operation, device, outlet }: FoundBrea
 }
 
 /** Turns on the outlet of a breadcrumb whose operation was lost, regardless of what that operation intended. */
-function honour(draft: Draft, crumb: FoundBreadcrumb): void {
+function restoreFromBreadcrumb(draft: Draft, crumb: FoundBreadcrumb): void {
   const known = draft.state.intents[crumb.intent]
   const ref = { device: crumb.device, outlet: crumb.outlet }
   const key = outletKey(ref)
@@ -157,7 +157,7 @@ function honour(draft: Draft, crumb: FoundBreadcrumb): void {
   if (device === undefined) {
     draft.report(
       'breadcrumb-orphaned',
-      `Outlet ${key} of ${crumb.target} was turned off by the watchdog ${spell(elapsedMs(crumb.offAt, draft.now))} ago (${crumb.reason}), but ${crumb.device} is not configured any more. Turn it on by hand.`,
+      `Outlet ${key} of ${crumb.target} was turned off by the watchdog ${durationText(elapsedMs(crumb.offAt, draft.now))} ago (${crumb.reason}), but ${crumb.device} is not configured any more. Turn it on by hand.`,
       about,
     )
     return
@@ -218,7 +218,7 @@ export function prepareToStop(draft: Draft): void {
         ...operation,
         aborted: { code: 'stopping', sentence: 'The watchdog is stopping.' },
       })
-    } else if (operation.barrier === 'holding' && timersServe(operation)) {
+    } else if (operation.barrier === 'holding' && allTimersArmed(operation)) {
       draft.report(
         'cycle-cut-short',
         `${operation.target} stays off while the watchdog stops: a timer inside the device turns it on.`,
@@ -233,24 +233,24 @@ export function prepareToStop(draft: Draft): void {
         host: operation.target,
         intent: operation.id,
       })
-      toAllOn(draft, { ...operation, aborted: { code: 'stopping', sentence: 'The watchdog is stopping.' } })
+      startTurningOn(draft, { ...operation, aborted: { code: 'stopping', sentence: 'The watchdog is stopping.' } })
     }
   }
   draft.wakeIn(0)
 }
 
-function timersServe(operation: PowerOperation): boolean {
+function allTimersArmed(operation: PowerOperation): boolean {
   return operation.legs.every(({ timerArmed, deviceTimerAt }) => timerArmed === 'yes' && deviceTimerAt !== undefined)
 }
 
 /**
  * Reports whether shutdown has to wait, because an outlet is still off in a cycle and no device timer will turn it on.
  */
-export function owesPower(state: State): boolean {
+export function hasOutletsToRestore(state: State): boolean {
   return Object.values(state.intents).some(
     (operation) =>
       operation.kind === 'cycle' &&
       operation.barrier !== 'checking' &&
-      !(operation.barrier === 'holding' && timersServe(operation)),
+      !(operation.barrier === 'holding' && allTimersArmed(operation)),
   )
 }

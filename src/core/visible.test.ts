@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { visible } from './visible.ts'
+import { escapeInvisible } from './visible.ts'
 
 describe('visible', () => {
   it.each([
@@ -10,7 +10,7 @@ describe('visible', () => {
     ['letters that nobody sees', 'a\u200bb\u{e0041}', 'a\\u200bb\\udb40\\udc41'],
     ['half a character', 'a\ud800b', 'a\\ud800b'],
   ])('%s is escaped for the terminal', (_, text, shown) => {
-    expect(visible(text)).toBe(shown)
+    expect(escapeInvisible(text)).toBe(shown)
   })
 
   it.each([
@@ -21,12 +21,12 @@ describe('visible', () => {
     '👩‍👩‍👧 ok ✔️',
     'two\nlines\tand a tab',
   ])('%s is not escaped for the terminal', (text) => {
-    expect(visible(text)).toBe(text)
+    expect(escapeInvisible(text)).toBe(text)
   })
 
   it('an escaped JSON document still parses to the same value', () => {
     const value = { 'k\u009by': ['\u202e\\\u007f"\u2028', 'a\\\u009b', '\u{e0041}', '\u001b[2J'] }
-    const text = visible(JSON.stringify(value, null, 2))
+    const text = escapeInvisible(JSON.stringify(value, null, 2))
     expect(text).not.toMatch(/[\u0080-\u009f\u202e\u007f]/)
     expect(JSON.parse(text)).toEqual(value)
   })

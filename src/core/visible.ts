@@ -11,7 +11,7 @@ const HIDDEN =
  * Escapes control and invisible characters in the form `\u001b`. This is also a valid JSON escape, so a JSON document
  * still parses to the same value.
  */
-export function visible(text: string): string {
+export function escapeInvisible(text: string): string {
   return text.replace(HIDDEN, escaped)
 }
 
@@ -22,8 +22,8 @@ function escaped(character: string): string {
 }
 
 /** Converts untrusted text from a device or the network to a single line without terminal control characters. */
-export function tame(text: string): string {
-  return visible(text.replaceAll(/[\t-\r\u0085\p{Zl}\p{Zp}]+/gu, ' '))
+export function sanitizeLine(text: string): string {
+  return escapeInvisible(text.replaceAll(/[\t-\r\u0085\p{Zl}\p{Zp}]+/gu, ' '))
 }
 
 /** Quotes a text as one word for a POSIX shell. */

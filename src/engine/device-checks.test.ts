@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { calm } from '../../test/faces/situation.ts'
+import { healthySiteState } from '../../test/faces/situation.ts'
 import type { Input } from '../core/state/types.ts'
 import { DeviceChecks } from './device-checks.ts'
 import type { DeviceQueues } from './device-queues.ts'
@@ -13,7 +13,7 @@ async function lookedAt(decisionMs: number) {
   const clock = new ManualClock()
   let decidedMs = 0
   const busy = { pace: 1, now: () => later(clock.now(), decidedMs), sleep: clock.sleep.bind(clock) }
-  const state = calm()
+  const state = healthySiteState()
   const devices = Array.from({ length: DEVICES }, (_, index) => {
     return { name: `bmc${index}`, driver: 'fence', slowestCommandMs: 1_000, outlets: [] }
   })

@@ -1,21 +1,21 @@
-import type { DeviceLook } from '../core/state/types.ts'
+import type { DevicePoll } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { DeviceQueues } from './device-queues.ts'
 import type { Engine } from './engine.ts'
 import { feedingOutlets } from './unlisted-outlets.ts'
 
 /** After processing check results, the loop pauses for this multiple of the time that the processing took. */
-const REST = 20
+const PAUSE_FACTOR = 20
 
 /** Checks each power device periodically, so that a broken one is noticed before it is needed. */
 export class DeviceChecks {
   readonly #engine: Engine
   readonly #clock: Clock
   readonly #queues: DeviceQueues
-  readonly #isOwed: (device: string) => boolean
+  readonly #hasPendingOn: (device: string) => boolean
   readonly #closing = new AbortController()
-  #found: DeviceLook[] = []
-  #isHandingOver = false
+  #found: DevicePoll[] = []
+  #isFeeding = false
 
   /**
    * `isOwed` reports whether the watchdog may have left an outlet of the device off without a power operation recording
@@ -23,7 +23,7 @@ export class DeviceChecks {
    */
   constructor(engine: Engine, clock: Clock, queues: DeviceQueues, isOwed: (device: string) => boolean = () => false) {
     this.#engine = engine
-    this.#isOwed = isOwed
+    this.#hasPendingOn = isOwed
     this.#clock = clock
     this.#queues = queues
   }
@@ -42,7 +42,7 @@ export class DeviceChecks {
 
   /** Checks one device, unless a power operation is using it. The operation's own commands reveal its state. */
   async #check(device: string): Promise<void> {
-    if (this.#isOwed(device) || this.#inUse(device)) return
+    if (this.#hasPendingOn(device) || this.#inUse(device)) return
     const look = await this.#queues.look(device, feedingOutlets(this.#engine.state.policy, device))
     if (this.#closing.signal.aborted || (!look.ok && look.code === 'aborted')) return
     if (look.ok) {
@@ -51,16 +51,16 @@ export class DeviceChecks {
     } else {
       this.#found.push({ kind: 'device-failed', device, code: look.code, sentence: look.sentence })
     }
-    await this.#handOver()
+    await this.#feedResults()
   }
 
   /**
    * Passes the results to the engine. With thousands of hosts a decision is slow and devices respond one by one, so the
    * results that arrive during the pause after one decision are batched into the next.
    */
-  async #handOver(): Promise<void> {
-    if (this.#isHandingOver) return
-    this.#isHandingOver = true
+  async #feedResults(): Promise<void> {
+    if (this.#isFeeding) return
+    this.#isFeeding = true
     try {
       while (this.#found.length > 0 && !this.#closing.signal.aborted) {
         const looks = this.#found
@@ -68,10 +68,10 @@ export class DeviceChecks {
         const begunMs = this.#clock.now().monoMs
         this.#engine.feed({ kind: 'devices-looked-at', looks })
         const tookMs = this.#clock.now().monoMs - begunMs
-        if (tookMs > 0) await this.#clock.sleep(tookMs * REST, this.#closing.signal)
+        if (tookMs > 0) await this.#clock.sleep(tookMs * PAUSE_FACTOR, this.#closing.signal)
       }
     } finally {
-      this.#isHandingOver = false
+      this.#isFeeding = false
     }
   }
 

@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest'
 import type { Command, CommandOp } from '../core/state/features/power.ts'
 import { later } from '../core/time.ts'
 import { CALL_LIMIT_MS, DeviceQueues } from './device-queues.ts'
-import { type Diary, FakeDevice, untilAborted } from './testing/fakes.ts'
+import { type CallLog, FakeDevice, untilAborted } from './testing/fakes.ts'
 import { ManualClock } from './testing/manual-clock.ts'
 
 function setUp() {
-  const diary: Diary = []
+  const diary: CallLog = []
   const clock = new ManualClock()
   const device = new FakeDevice(diary)
   const queues = new DeviceQueues([device], clock)
@@ -119,11 +119,11 @@ describe('commands', () => {
     let wanted = true
     const off = queues.run(command('off'), () => wanted)
     await clock.settle()
-    queues.endUnwanted()
+    queues.abortUnwantedOffs()
     await clock.settle()
     expect(diary).toEqual(['off'])
     wanted = false
-    queues.endUnwanted()
+    queues.abortUnwantedOffs()
     expect(await off).toMatchObject({ code: 'aborted' })
     expect(await run('on', false)).toMatchObject({ outcome: 'ok' })
   })
@@ -172,7 +172,7 @@ describe('commands', () => {
 describe('the queues', () => {
   test('a replacement device gets the next command, and the old device is returned', async () => {
     const { run, queues, diary, device } = setUp()
-    const other: Diary = []
+    const other: CallLog = []
     expect(queues.replace([new FakeDevice(other)])).toEqual([device])
     await run('off')
     expect(other).toEqual(['off'])

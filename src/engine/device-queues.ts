@@ -6,15 +6,15 @@ import type { Clock } from '../ports/clock.ts'
 import type { Permit } from '../ports/pair.ts'
 import {
   type DeviceError,
-  OFF_LEAVES_WITHIN_MS,
-  type Outcome,
+  type DeviceOutcome,
+  OFF_SEND_DEADLINE_MS,
   type OutletReading,
   type PowerDevice,
 } from '../ports/power-device.ts'
 import { withUnlisted } from './unlisted-outlets.ts'
 
 /** The result of checking a whole device. */
-export type Look = Result<
+export type DeviceCheckResult = Result<
   {
     identity: { readonly deviceId: string; readonly model: string }
     readings: Readonly<Record<string, Reading>>
@@ -35,10 +35,10 @@ const DRIVER_FAILED = 'driver-failed'
 export class DeviceQueues {
   readonly #devices: Map<string, PowerDevice>
   readonly #clock: Clock
-  readonly #tails = new Map<string, Promise<unknown>>()
-  readonly #looks = new Map<string, AbortController>()
+  readonly #queueTails = new Map<string, Promise<unknown>>()
+  readonly #runningChecks = new Map<string, AbortController>()
   /** The OFF commands that are in flight. */
-  readonly #offs = new Set<{ readonly isWanted: () => boolean; readonly end: AbortController }>()
+  readonly #offsInFlight = new Set<{ readonly isWanted: () => boolean; readonly end: AbortController }>()
   readonly #commands = new Set<Promise<unknown>>()
   readonly #closing = new AbortController()
 
@@ -61,12 +61,12 @@ export class DeviceQueues {
       const sentence = `The power device ${command.ref.device} is not configured.`
       return Promise.resolve({ outcome: 'not-sent', code: 'unmapped', sentence })
     }
-    this.#looks.get(device.name)?.abort()
+    this.#runningChecks.get(device.name)?.abort()
     const mine = this.#queue(device.name, async (): Promise<CommandResult> => {
       const permitted = permit === undefined ? undefined : await permit()
       if (permitted?.ok === false) return { outcome: 'not-sent', code: permitted.code, sentence: permitted.sentence }
       const cuts = command.op === 'off' || command.op === 'arm'
-      if (cuts && (this.#leftMs(command) <= 0 || !isWanted())) {
+      if (cuts && (this.#timeLeftMs(command) <= 0 || !isWanted())) {
         const sentence = 'The command was dropped because it could not be sent in time.'
         return { outcome: 'not-sent', code: 'expired', sentence }
       }
@@ -92,15 +92,15 @@ export class DeviceQueues {
   /**
    * Aborts every OFF in flight that is no longer wanted. With a fence agent, an OFF can take a minute to take effect.
    */
-  endUnwanted(): void {
-    for (const off of this.#offs) if (!off.isWanted()) off.end.abort()
+  abortUnwantedOffs(): void {
+    for (const off of this.#offsInFlight) if (!off.isWanted()) off.end.abort()
   }
 
   /**
    * Returns the time left to send a command, in milliseconds of the command's clock. The wall clock is checked too,
    * because the monotonic clock stops while the machine is suspended.
    */
-  #leftMs({ sendBefore }: Command): number {
+  #timeLeftMs({ sendBefore }: Command): number {
     const now = this.#clock.now()
     if (sendBefore.bootId !== now.bootId) return 0
     return Math.min(sendBefore.monoMs - now.monoMs, sendBefore.wallMs - now.wallMs)
@@ -108,38 +108,38 @@ export class DeviceQueues {
 
   async #turnOff(device: PowerDevice, command: Command, isWanted: () => boolean): Promise<CommandResult> {
     const off = { isWanted, end: new AbortController() }
-    this.#offs.add(off)
+    this.#offsInFlight.add(off)
     if (this.#closing.signal.aborted) off.end.abort()
     // Devices run in real time, even if the clock is scaled.
-    const withinMs = Math.min(OFF_LEAVES_WITHIN_MS, this.#leftMs(command) / this.#clock.pace)
+    const withinMs = Math.min(OFF_SEND_DEADLINE_MS, this.#timeLeftMs(command) / this.#clock.pace)
     try {
       return this.#reading(await device.turnOff(command.ref.outlet, off.end.signal, withinMs, command.armSeconds))
     } finally {
-      this.#offs.delete(off)
+      this.#offsInFlight.delete(off)
     }
   }
 
   /** Reads the identity and all outlets of a device. Never rejects. */
-  look(name: string, wanted: readonly string[] = []): Promise<Look> {
+  look(name: string, wanted: readonly string[] = []): Promise<DeviceCheckResult> {
     const device = this.#devices.get(name)
     if (device === undefined) {
       return Promise.resolve(failure('unmapped', `The power device ${name} is not configured.`))
     }
     const cancel = new AbortController()
     if (this.#closing.signal.aborted) cancel.abort()
-    this.#looks.set(name, cancel)
-    return this.#queue(name, () => this.#lookAt(device, wanted, cancel.signal))
-      .catch((error: unknown): Look => failure(DRIVER_FAILED, driverFailed(name, error)))
+    this.#runningChecks.set(name, cancel)
+    return this.#queue(name, () => this.#readDevice(device, wanted, cancel.signal))
+      .catch((error: unknown): DeviceCheckResult => failure(DRIVER_FAILED, driverFailed(name, error)))
       .finally(() => {
-        if (this.#looks.get(name) === cancel) this.#looks.delete(name)
+        if (this.#runningChecks.get(name) === cancel) this.#runningChecks.delete(name)
       })
   }
 
-  async #lookAt(device: PowerDevice, wanted: readonly string[], signal: AbortSignal): Promise<Look> {
+  async #readDevice(device: PowerDevice, wanted: readonly string[], signal: AbortSignal): Promise<DeviceCheckResult> {
     const identity = await device.identify(signal)
-    if (!identity.ok) return failedLook(identity.error)
+    if (!identity.ok) return failedCheck(identity.error)
     const all = await device.readAll(signal)
-    if (!all.ok) return failedLook(all.error)
+    if (!all.ok) return failedCheck(all.error)
     const outlets = await withUnlisted(device, all.value, wanted, signal)
     if (signal.aborted && outlets !== all.value) return failure('aborted', 'The check was cancelled.')
     const at = this.#clock.now()
@@ -162,24 +162,24 @@ export class DeviceQueues {
 
   async close(): Promise<void> {
     this.#closing.abort()
-    for (const look of this.#looks.values()) look.abort()
-    for (const off of this.#offs) off.end.abort()
-    await Promise.all(this.#tails.values())
+    for (const look of this.#runningChecks.values()) look.abort()
+    for (const off of this.#offsInFlight) off.end.abort()
+    await Promise.all(this.#queueTails.values())
     await Promise.all([...this.#devices.values()].map((device) => device.close()))
   }
 
   #queue<T>(name: string, job: () => Promise<T>): Promise<T> {
-    const before = this.#tails.get(name) ?? Promise.resolve()
-    const limited = () => this.#limited(job)
+    const before = this.#queueTails.get(name) ?? Promise.resolve()
+    const limited = () => this.#withTimeout(job)
     const mine = before.then(limited, limited)
-    this.#tails.set(
+    this.#queueTails.set(
       name,
       mine.catch(() => undefined),
     )
     return mine
   }
 
-  async #limited<T>(job: () => Promise<T>): Promise<T> {
+  async #withTimeout<T>(job: () => Promise<T>): Promise<T> {
     const ended = new AbortController()
     const overdue = this.#clock.sleep(CALL_LIMIT_MS * this.#clock.pace, ended.signal).then((): never => {
       throw new TypeError('the call timed out')
@@ -200,9 +200,9 @@ export class DeviceQueues {
       case 'on':
         return this.#reading(await device.turnOn(outlet, signal))
       case 'arm':
-        return done(await device.arm?.(outlet, command.armSeconds ?? 0, signal))
+        return timerResult(await device.arm?.(outlet, command.armSeconds ?? 0, signal))
       case 'disarm':
-        return done(await device.disarm?.(outlet, signal))
+        return timerResult(await device.disarm?.(outlet, signal))
     }
   }
 
@@ -218,7 +218,7 @@ export class DeviceQueues {
     return { outcome: 'ok', identity: { deviceId, model }, reading: readingOf(read.value, this.#clock.now()) }
   }
 
-  #reading(outcome: Outcome<OutletReading>): CommandResult {
+  #reading(outcome: DeviceOutcome<OutletReading>): CommandResult {
     if (!outcome.ok) return resultOf(outcome.error)
     return { outcome: 'ok', reading: readingOf(outcome.value, this.#clock.now()) }
   }
@@ -236,13 +236,13 @@ function resultOf({ code, sentence, mayHaveLanded }: DeviceError): CommandResult
   return { outcome: mayHaveLanded ? 'ambiguous' : 'failed', code, sentence }
 }
 
-function done(outcome: Outcome<void> | undefined): CommandResult {
+function timerResult(outcome: DeviceOutcome<void> | undefined): CommandResult {
   if (outcome === undefined) {
     return { outcome: 'failed', code: 'not-supported', sentence: 'The device has no timer of its own.' }
   }
   return outcome.ok ? { outcome: 'ok' } : resultOf(outcome.error)
 }
 
-function failedLook({ code, sentence }: DeviceError): Look {
+function failedCheck({ code, sentence }: DeviceError): DeviceCheckResult {
   return failure(code, sentence)
 }

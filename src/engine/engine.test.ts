@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest'
-import type { AlertUpdate, Incoming } from '../core/alert-catalog/types.ts'
+import type { AlertUpdate, InboxItem } from '../core/alert-catalog/types.ts'
 import { row } from '../core/node-watchdog/testing/sights.ts'
 import type { Evidence } from '../core/state/features/evidence.ts'
 import type { Command } from '../core/state/features/power.ts'
@@ -9,7 +9,7 @@ import { later } from '../core/time.ts'
 import { DeviceQueues } from './device-queues.ts'
 import { Engine } from './engine.ts'
 import {
-  type Diary,
+  type CallLog,
   FakeBreadcrumbs,
   FakeDevice,
   FakeJournal,
@@ -27,7 +27,7 @@ afterEach(() => {
 })
 
 function setUp(policy = POLICY) {
-  const diary: Diary = []
+  const diary: CallLog = []
   const clock = new ManualClock()
   const journal = new FakeJournal(diary)
   const breadcrumbs = new FakeBreadcrumbs(diary)
@@ -38,7 +38,7 @@ function setUp(policy = POLICY) {
   const state = initialState(EMPTY_SNAPSHOT, policy, clock.now())
   const onEvents = (each: Event) => void events.push(each)
   const handed: (readonly [boolean, string])[] = []
-  const onIncoming = (incoming: readonly Incoming[], committed: boolean) => {
+  const onIncoming = (incoming: readonly InboxItem[], committed: boolean) => {
     for (const each of incoming) if (each.kind === 'alert') handed.push([committed, wordOf(each)])
   }
   const engine = new Engine({ clock, journal, breadcrumbs, probing, queues, state, onEvents, onIncoming })
@@ -218,7 +218,7 @@ describe('switching on', () => {
 })
 
 describe('alerts', () => {
-  const isAlert = (each: Incoming): each is AlertUpdate => each.kind === 'alert'
+  const isAlert = (each: InboxItem): each is AlertUpdate => each.kind === 'alert'
 
   test('alerts are committed with their decision and published afterwards', async () => {
     const bench = await watching()

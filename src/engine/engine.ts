@@ -1,7 +1,7 @@
-import type { Incoming } from '../core/alert-catalog/types.ts'
+import type { InboxItem } from '../core/alert-catalog/types.ts'
 import { decide } from '../core/decide.ts'
-import { movedHosts } from '../core/evidence/moved.ts'
-import { owesPower } from '../core/restart.ts'
+import { readdressedHosts } from '../core/evidence/moved.ts'
+import { hasOutletsToRestore } from '../core/restart.ts'
 import type { Result } from '../core/result.ts'
 import type { ActionResult, PlanAction } from '../core/state/features/cluster-actions.ts'
 import { type Command, type CommandResult, outletKey } from '../core/state/features/power.ts'
@@ -13,18 +13,18 @@ import type { At } from '../core/time.ts'
 import type { Actions } from '../ports/actions.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Breadcrumbs, Journal } from '../ports/journal.ts'
-import { type Leadership, notCopied, TERM_OVER } from '../ports/pair.ts'
-import type { Probing } from '../ports/probe.ts'
+import { type Leadership, NO_LONGER_LEADER, notReplicatedFailure } from '../ports/pair.ts'
+import type { HostProber } from '../ports/probe.ts'
 import type { OrderAnswer, UpdatesPart } from '../ports/updates.ts'
 import type { DeviceQueues } from './device-queues.ts'
-import { Memory } from './memory.ts'
+import { StateKeeper } from './memory.ts'
 import { WakeTimer } from './wake-timer.ts'
 
 export type EngineParts = {
   readonly clock: Clock
   readonly journal: Journal
   readonly breadcrumbs: Breadcrumbs
-  readonly probing: Probing
+  readonly probing: HostProber
   readonly queues: DeviceQueues
   readonly actions?: Pick<Actions, 'run'>
   /** Returns undefined until rolling updates are configured and loaded. */
@@ -40,7 +40,7 @@ export type EngineParts = {
    * Called with the alerts for the inbox after their commit. If the commit failed, `committed` is false, and the alerts
    * are passed again once they have been stored. It must not throw.
    */
-  readonly onIncoming?: (incoming: readonly Incoming[], committed: boolean) => void
+  readonly onIncoming?: (incoming: readonly InboxItem[], committed: boolean) => void
 }
 
 const STORE_RETRY_MS = 5_000
@@ -51,14 +51,14 @@ const STORE_RETRY_MS = 5_000
  */
 export class Engine {
   readonly #parts: EngineParts
-  readonly #memory: Memory
+  readonly #memory: StateKeeper
   readonly #wake: WakeTimer
   readonly #storeRetry: WakeTimer
   readonly #inbox: Input[] = []
   readonly #answers: ((answer: OrderAnswer) => void)[] = []
   readonly #closing = new AbortController()
-  readonly #idle = new Set<() => void>()
-  #probing: Probing
+  readonly #idleListeners = new Set<() => void>()
+  #probing: HostProber
   #breadcrumbsToRemove: string[] = []
   #deciding = false
   #storeOk = true
@@ -66,7 +66,7 @@ export class Engine {
   constructor(parts: EngineParts) {
     this.#parts = parts
     this.#probing = parts.probing
-    this.#memory = new Memory(parts.journal, parts.state)
+    this.#memory = new StateKeeper(parts.journal, parts.state)
     this.#wake = new WakeTimer(parts.clock, () => this.feed({ kind: 'wake' }))
     this.#storeRetry = new WakeTimer(parts.clock, () => this.#retryStore())
   }
@@ -97,11 +97,11 @@ export class Engine {
     if (this.#deciding) return
     this.#deciding = true
     try {
-      for (let next = this.#inbox.shift(); next !== undefined; next = this.#inbox.shift()) this.#take(next)
+      for (let next = this.#inbox.shift(); next !== undefined; next = this.#inbox.shift()) this.#processInput(next)
     } finally {
       this.#deciding = false
     }
-    for (const check of [...this.#idle]) check()
+    for (const check of [...this.#idleListeners]) check()
   }
 
   /** See `ServiceJournal.write`. */
@@ -118,15 +118,15 @@ export class Engine {
   }
 
   order(order: Order): Promise<OrderAnswer> {
-    return this.#ask({ kind: 'operator', order })
+    return this.#submitOrder({ kind: 'operator', order })
   }
 
   /** Submits an update order. Only call it once `updates` is loaded, because that part produces the response. */
   orderUpdate(order: UpdateOrder): Promise<OrderAnswer> {
-    return this.#ask({ kind: 'update-order', order })
+    return this.#submitOrder({ kind: 'update-order', order })
   }
 
-  #ask(order: Input): Promise<OrderAnswer> {
+  #submitOrder(order: Input): Promise<OrderAnswer> {
     if (this.#closing.signal.aborted) {
       return Promise.resolve({
         ok: false,
@@ -140,9 +140,9 @@ export class Engine {
     })
   }
 
-  reconfigure(policy: State['policy'], probing: Probing): void {
+  reconfigure(policy: State['policy'], probing: HostProber): void {
     this.#probing = probing
-    const moved = movedHosts(this.state.policy, policy)
+    const moved = readdressedHosts(this.state.policy, policy)
     this.#memory.setPolicy(policy)
     this.feed({ kind: 'configured', policy, moved })
   }
@@ -154,12 +154,12 @@ export class Engine {
     await new Promise<void>((resolve) => {
       const check = () => {
         const follows = leadership !== undefined && leadership.term === undefined
-        if (signal.aborted || follows || !owesPower(this.state)) {
-          this.#idle.delete(check)
+        if (signal.aborted || follows || !hasOutletsToRestore(this.state)) {
+          this.#idleListeners.delete(check)
           resolve()
         }
       }
-      this.#idle.add(check)
+      this.#idleListeners.add(check)
       signal.addEventListener('abort', check, { once: true })
       check()
     })
@@ -173,7 +173,7 @@ export class Engine {
     this.#storeRetry.cancel()
   }
 
-  #take(input: Input): void {
+  #processInput(input: Input): void {
     if (this.#closing.signal.aborted) return
     const { leadership, clock, updates } = this.#parts
     const [now, slice] = [clock.now(), updates?.()?.step]
@@ -183,17 +183,17 @@ export class Engine {
     // A postponement is stored in the power failure row, which is too large for the reserve.
     const isPostponement = input.kind === 'operator' && input.order.order === 'postpone'
     const isLost = !outcome.ok && isStandingOrder(input) && (isPostponement || !this.#memory.reserve(decision))
-    this.#parts.queues.endUnwanted()
+    this.#parts.queues.abortUnwantedOffs()
     for (const event of decision.events) this.#parts.onEvents(event)
-    for (const effect of decision.effects) this.#act(isLost ? notStored(effect) : effect, outcome.ok)
+    for (const effect of decision.effects) this.#runEffect(isLost ? withNotStoredWarning(effect) : effect, outcome.ok)
     this.#wake.set(decision.wakeAt)
     if (incoming.length > 0) this.#parts.onIncoming?.(incoming, outcome.ok)
     if (outcome.ok && before) return
-    if (outcome.ok) this.#noteStore(true, 'The state can be written again.')
-    else this.#noteStore(false, `The state cannot be written (${outcome.code}): ${outcome.sentence}`)
+    if (outcome.ok) this.#recordStoreHealth(true, 'The state can be written again.')
+    else this.#recordStoreHealth(false, `The state cannot be written (${outcome.code}): ${outcome.sentence}`)
   }
 
-  #act(effect: Effect, committed: boolean): void {
+  #runEffect(effect: Effect, committed: boolean): void {
     switch (effect.kind) {
       case 'command':
         this.#command(effect.command, committed)
@@ -227,14 +227,14 @@ export class Engine {
     const resolve = this.#answers.shift()
     const { leadership } = this.#parts
     const copied = answer.ok && leadership !== undefined ? await leadership.permit() : undefined
-    resolve?.(copied?.ok === false ? notCopied(copied) : answer)
+    resolve?.(copied?.ok === false ? notReplicatedFailure(copied) : answer)
   }
 
   /**
    * Returns a function that reports whether the current term is still running. Other leaders reuse IDs, so a result
    * from an earlier term must be ignored.
    */
-  #inTerm(): () => boolean {
+  #sameTermCheck(): () => boolean {
     const { leadership } = this.#parts
     const term = leadership?.term
     return () => leadership?.term === term
@@ -246,10 +246,10 @@ export class Engine {
    */
   #command(command: Command, committed: boolean): void {
     const cuts = command.op === 'off' || command.op === 'arm'
-    const refused = cuts ? this.#mayNotCut(command, committed) : undefined
+    const refused = cuts ? this.#prepareCutOrRefuse(command, committed) : undefined
     const { queues, leadership } = this.#parts
-    const isInTerm = this.#inTerm()
-    const permit = leadership && (async () => (isInTerm() ? leadership.permitCommand(command) : TERM_OVER))
+    const isInTerm = this.#sameTermCheck()
+    const permit = leadership && (async () => (isInTerm() ? leadership.permitCommand(command) : NO_LONGER_LEADER))
     const isWanted = () => !this.#closing.signal.aborted && isInTerm() && this.#isStillWanted(command)
     const running = refused === undefined ? queues.run(command, isWanted, permit) : Promise.resolve(refused)
     void running.then((result) => isInTerm() && this.feed({ kind: 'command-result', command: command.id, result }))
@@ -268,7 +268,7 @@ export class Engine {
     )
   }
 
-  #mayNotCut(command: Command, committed: boolean): CommandResult | undefined {
+  #prepareCutOrRefuse(command: Command, committed: boolean): CommandResult | undefined {
     if (!committed) return notSent('store-unavailable', 'The state could not be written, so nothing was sent.')
     const operation = this.state.intents[command.intent]
     if (command.op !== 'off' || operation?.kind !== 'cycle') return undefined
@@ -293,9 +293,9 @@ export class Engine {
 
   /** Runs an action only if it was committed, because a restarted process would not know about it otherwise. */
   async #action(action: PlanAction | UpdateAction, committed: boolean): Promise<void> {
-    const isInTerm = this.#inTerm()
+    const isInTerm = this.#sameTermCheck()
     const result: ActionResult = !committed
-      ? notDone('store-unavailable', 'The state could not be written, so nothing was requested.')
+      ? failedAction('store-unavailable', 'The state could not be written, so nothing was requested.')
       : await this.#run(action)
     if (isInTerm()) this.feed({ kind: 'action-result', action: action.id, result })
   }
@@ -303,8 +303,8 @@ export class Engine {
   async #run(action: PlanAction | UpdateAction): Promise<ActionResult> {
     const { actions, leadership } = this.#parts
     const permit = leadership && (await leadership.permit())
-    if (permit?.ok === false) return notDone(permit.code, permit.sentence)
-    return actions?.run(action) ?? notDone('not-configured', 'No Proxmox cluster is configured for this action.')
+    if (permit?.ok === false) return failedAction(permit.code, permit.sentence)
+    return actions?.run(action) ?? failedAction('not-configured', 'No Proxmox cluster is configured for this action.')
   }
 
   /** Sends a magic packet. Like an ON, it does not depend on a successful commit. */
@@ -330,7 +330,7 @@ export class Engine {
     if (this.#breadcrumbsToRemove.length > 0) this.#storeRetry.in(STORE_RETRY_MS)
   }
 
-  #noteStore(ok: boolean, sentence: string): void {
+  #recordStoreHealth(ok: boolean, sentence: string): void {
     if (ok) this.#removeBreadcrumbs()
     else this.#storeRetry.in(STORE_RETRY_MS)
     this.#storeOk = ok
@@ -360,7 +360,7 @@ function isStandingOrder(input: Input): boolean {
 }
 
 /** Adds a warning to a successful response that the order is in effect but only held in memory. */
-function notStored(effect: Effect): Effect {
+function withNotStoredWarning(effect: Effect): Effect {
   if (effect.kind !== 'answer' || !effect.ok) return effect
   const sentence = `${effect.sentence} This is in effect but not stored, because the state cannot be written. Free space on its disk; if the watchdog restarts before that, repeat the command.`
   return { ...effect, code: 'not-stored', sentence }
@@ -370,6 +370,6 @@ function notSent(code: string, sentence: string): CommandResult {
   return { outcome: 'not-sent', code, sentence }
 }
 
-function notDone(code: string, sentence: string): ActionResult {
+function failedAction(code: string, sentence: string): ActionResult {
   return { outcome: 'failed', code, sentence }
 }

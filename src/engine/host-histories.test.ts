@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
-import { calm, cycling, POLICY, stripNow } from '../../test/faces/situation.ts'
+import { healthySiteState, POLICY, powerCyclingState, stripNow } from '../../test/faces/situation.ts'
 import type { HostPolicy } from '../core/state/policy.ts'
 import type { State } from '../core/state/types.ts'
 import { HostHistories, MAX_HISTORY_ROUNDS, MAX_HISTORY_SAMPLES } from './host-histories.ts'
@@ -10,13 +10,13 @@ function after(...states: State[]): HostHistories {
   for (const state of states) histories.record(state, new FakeDaemon(state).probeStats())
   return histories
 }
-const withHosts = (hosts: readonly HostPolicy[]) => calm({ policy: { ...POLICY, hosts } })
+const withHosts = (hosts: readonly HostPolicy[]) => healthySiteState({ policy: { ...POLICY, hosts } })
 
 test('a round without a reply has no response time, and an unreachable device has no watts', () => {
   const histories = after(
-    calm(),
-    cycling(),
-    calm({ hostsNow: {}, devicesNow: { strip: stripNow({ reachable: false }) } }),
+    healthySiteState(),
+    powerCyclingState(),
+    healthySiteState({ hostsNow: {}, devicesNow: { strip: stripNow({ reachable: false }) } }),
   )
   expect(histories.replies('pve2', 30)).toEqual(['all', 'none', 'unknown'])
   expect(histories.replies('pve2', 1)).toEqual(['unknown'])

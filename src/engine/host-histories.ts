@@ -61,7 +61,11 @@ export class HostHistories implements Histories {
     if (offset === undefined) return []
     return this.#rounds
       .filter(({ values }) => values[offset] !== 0)
-      .map(({ at, values }) => ({ at, answerMs: measured(values[offset + 1]), watts: measured(values[offset + 2]) }))
+      .map(({ at, values }) => ({
+        at,
+        answerMs: roundedMeasurement(values[offset + 1]),
+        watts: roundedMeasurement(values[offset + 2]),
+      }))
   }
 
   /** After a reload, hosts keep their history by name. */
@@ -106,6 +110,6 @@ function fastestReplies(stats: readonly ProbeStat[]): Map<string, number> {
 }
 
 /** Rounds a stored value, because a 32-bit float turns 0.3 into 0.30000001. */
-function measured(value = Number.NaN): number | undefined {
+function roundedMeasurement(value = Number.NaN): number | undefined {
   return Number.isFinite(value) ? Math.round(value * 100) / 100 : undefined
 }

@@ -3,7 +3,7 @@ import type { AlertNote, AlertUpdate } from '../core/alert-catalog/types.ts'
 import { apply } from '../core/state/apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../core/state/initial.ts'
 import type { Change, Decision, Event } from '../core/state/types.ts'
-import { Memory } from './memory.ts'
+import { StateKeeper } from './memory.ts'
 import { FakeJournal, POLICY } from './testing/fakes.ts'
 
 const AT = { wallMs: 1, bootId: 'boot', monoMs: 1 }
@@ -39,7 +39,7 @@ const NOTE: AlertNote = { kind: 'note', host: 'pve1', code: 'refused', sentence:
 
 function setUp() {
   const journal = new FakeJournal([])
-  const memory = new Memory(journal, initialState(EMPTY_SNAPSHOT, POLICY, AT))
+  const memory = new StateKeeper(journal, initialState(EMPTY_SNAPSHOT, POLICY, AT))
   const full = (yes: boolean) => {
     journal.refuses = () => yes
   }

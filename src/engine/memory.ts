@@ -1,35 +1,35 @@
-import type { Incoming } from '../core/alert-catalog/types.ts'
+import type { InboxItem } from '../core/alert-catalog/types.ts'
 import { isDurable } from '../core/state/apply.ts'
 import type { Change, Decision, Event, State } from '../core/state/types.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'
 
 /** The maximum number of events that are buffered while the disk is not writable. */
-const KEPT_EVENTS = 1_000
+const MAX_BUFFERED_EVENTS = 1_000
 /** The maximum number of inbox alerts that are buffered while the disk is not writable. */
-const KEPT_INCOMING = 1_000
+const MAX_BUFFERED_ALERTS = 1_000
 
 /** The result of a commit, with the inbox alerts that were part of it. */
-export type Taken = {
+export type CommitResult = {
   readonly outcome: CommitOutcome
   /**
    * After a successful commit, all alerts that were newly stored. After a failure, the alerts that this decision added
    * to the buffer.
    */
-  readonly incoming: readonly Incoming[]
+  readonly incoming: readonly InboxItem[]
 }
 
 /**
  * Holds the state in memory and writes it to disk. While the disk is not writable, the in-memory state keeps advancing
  * and the latest change of each row is buffered. The caller must not start new work during that time.
  */
-export class Memory {
+export class StateKeeper {
   readonly #journal: Journal
   #state: State
-  readonly #owed = new Map<string, Change>()
+  readonly #unwritten = new Map<string, Change>()
   /** The keys of the buffered rows that operator orders have changed. */
-  readonly #ordered = new Set<string>()
-  #owedEvents: Event[] = []
-  #owedIncoming: readonly Incoming[] = []
+  readonly #orderRowKeys = new Set<string>()
+  #unwrittenEvents: Event[] = []
+  #unwrittenAlerts: readonly InboxItem[] = []
 
   constructor(journal: Journal, state: State) {
     this.#journal = journal
@@ -42,18 +42,18 @@ export class Memory {
 
   /** True if every decision has been written to disk. */
   get settled(): boolean {
-    return this.#owed.size === 0 && this.#owedEvents.length === 0 && this.#owedIncoming.length === 0
+    return this.#unwritten.size === 0 && this.#unwrittenEvents.length === 0 && this.#unwrittenAlerts.length === 0
   }
 
   /** Reports whether the state holds exactly these rows and all of them have been written to disk. */
   hasCommitted(changes: readonly Change[]): boolean {
     return changes.every(
-      (change) => this.#state[change.collection][change.key] === change.value && !this.#owed.has(rowKey(change)),
+      (change) => this.#state[change.collection][change.key] === change.value && !this.#unwritten.has(rowKey(change)),
     )
   }
 
   /** Commits a decision and then applies it in memory, even if the commit failed. */
-  take(decision: Decision): Taken {
+  take(decision: Decision): CommitResult {
     const taken = this.#commit(decision.changes.filter(isDurable), decision.events, decision.incoming)
     this.#state = decision.state
     return taken
@@ -64,8 +64,8 @@ export class Memory {
    * orders. Returns whether all of them will survive a restart.
    */
   reserve({ changes }: Decision): boolean {
-    for (const change of changes.filter(isOrderRow)) this.#ordered.add(rowKey(change))
-    const rows = [...this.#ordered].flatMap((key) => this.#owed.get(key) ?? [])
+    for (const change of changes.filter(isOrderRow)) this.#orderRowKeys.add(rowKey(change))
+    const rows = [...this.#orderRowKeys].flatMap((key) => this.#unwritten.get(key) ?? [])
     return rows.length === 0 || this.#journal.reserve?.(rows).ok === true
   }
 
@@ -75,27 +75,27 @@ export class Memory {
   }
 
   /** Retries the buffered writes. */
-  retry(): Taken {
+  retry(): CommitResult {
     return this.#commit([], [], [])
   }
 
-  #commit(changes: readonly Change[], events: readonly Event[], incoming: readonly Incoming[]): Taken {
+  #commit(changes: readonly Change[], events: readonly Event[], incoming: readonly InboxItem[]): CommitResult {
     const nothing = changes.length === 0 && events.length === 0 && incoming.length === 0
     if (nothing && this.settled) return { outcome: { ok: true }, incoming }
-    for (const change of changes) this.#owed.set(rowKey(change), change)
-    this.#owedEvents = [...this.#owedEvents, ...events]
-    this.#owedIncoming = [...this.#owedIncoming, ...incoming]
-    const outcome = this.#journal.commit([...this.#owed.values()], this.#owedEvents, this.#owedIncoming)
+    for (const change of changes) this.#unwritten.set(rowKey(change), change)
+    this.#unwrittenEvents = [...this.#unwrittenEvents, ...events]
+    this.#unwrittenAlerts = [...this.#unwrittenAlerts, ...incoming]
+    const outcome = this.#journal.commit([...this.#unwritten.values()], this.#unwrittenEvents, this.#unwrittenAlerts)
     if (!outcome.ok) {
-      this.#owedEvents = this.#owedEvents.slice(-KEPT_EVENTS)
-      this.#owedIncoming = bounded(this.#owedIncoming)
+      this.#unwrittenEvents = this.#unwrittenEvents.slice(-MAX_BUFFERED_EVENTS)
+      this.#unwrittenAlerts = trimAlertBuffer(this.#unwrittenAlerts)
       return { outcome, incoming }
     }
-    const committed = this.#owedIncoming
-    this.#owed.clear()
-    this.#ordered.clear()
-    this.#owedEvents = []
-    this.#owedIncoming = []
+    const committed = this.#unwrittenAlerts
+    this.#unwritten.clear()
+    this.#orderRowKeys.clear()
+    this.#unwrittenEvents = []
+    this.#unwrittenAlerts = []
     return { outcome, incoming: committed }
   }
 }
@@ -104,19 +104,19 @@ function rowKey({ collection, key }: Change): string {
   return `${collection}/${key}`
 }
 
-const ORDERED: ReadonlySet<string> = new Set(['updateRuns', 'hosts', 'pins', 'meta'])
+const ORDER_COLLECTIONS: ReadonlySet<string> = new Set(['updateRuns', 'hosts', 'pins', 'meta'])
 
 /**
  * Reports whether a row belongs in the reserve. Requests to switch power are excluded, because they must not outlive a
  * power operation that was never stored.
  */
 function isOrderRow(change: Change): boolean {
-  if (change.collection !== 'claims') return ORDERED.has(change.collection)
+  if (change.collection !== 'claims') return ORDER_COLLECTIONS.has(change.collection)
   return change.value === undefined || change.value.goal === 'hands-off'
 }
 
 /** Trims the alert buffer. Notes are dropped first, because they only add detail to firing alerts. */
-function bounded(incoming: readonly Incoming[]): readonly Incoming[] {
-  if (incoming.length <= KEPT_INCOMING) return incoming
-  return incoming.filter(({ kind }) => kind !== 'note').slice(-KEPT_INCOMING)
+function trimAlertBuffer(incoming: readonly InboxItem[]): readonly InboxItem[] {
+  if (incoming.length <= MAX_BUFFERED_ALERTS) return incoming
+  return incoming.filter(({ kind }) => kind !== 'note').slice(-MAX_BUFFERED_ALERTS)
 }

@@ -1,8 +1,8 @@
-import { REFERENCE } from '../core/evidence/observe.ts'
+import { REFERENCE_PREFIX } from '../core/evidence/observe.ts'
 import type { Evidence, Proof } from '../core/state/features/evidence.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { ProbeStat } from '../ports/daemon.ts'
-import type { Probe, ProbeAnswer, ProbeTarget, Probing } from '../ports/probe.ts'
+import type { HostProber, Probe, ProbeAnswer, ProbeTarget } from '../ports/probe.ts'
 
 /** One probe of one host or reference. */
 export type RoundTarget = {
@@ -15,20 +15,24 @@ export type RoundTarget = {
   readonly proves: Proof
 }
 
-type Changeable<T> = { -readonly [K in keyof T]: T[K] }
-type Stat = Changeable<Omit<ProbeStat, 'last'>> & { last?: Changeable<NonNullable<ProbeStat['last']>> }
+type Mutable<T> = { -readonly [K in keyof T]: T[K] }
+type Stat = Mutable<Omit<ProbeStat, 'last'>> & { last?: Mutable<NonNullable<ProbeStat['last']>> }
 
 /** The request and the counters of one target. They are created once and reused in every round. */
-type Prepared = { readonly of: string; readonly asked: ProbeTarget; readonly stat: Stat }
-type Kind = { readonly kind: string; readonly targets: readonly Prepared[]; readonly asked: readonly ProbeTarget[] }
+type PreparedTarget = { readonly of: string; readonly asked: ProbeTarget; readonly stat: Stat }
+type TargetsOfKind = {
+  readonly kind: string
+  readonly targets: readonly PreparedTarget[]
+  readonly asked: readonly ProbeTarget[]
+}
 
 /** The time by which a probe may exceed its deadline before it counts as broken. */
 const OVERTIME_MS = 500
 
 /** Probes all targets of a round concurrently, with one call per probe kind, and converts the results into evidence. */
-export class ProbeRounds implements Probing {
-  readonly #targets: readonly Prepared[]
-  readonly #kinds: readonly Kind[]
+export class ProbeRounds implements HostProber {
+  readonly #targets: readonly PreparedTarget[]
+  readonly #kinds: readonly TargetsOfKind[]
   readonly #probes: Readonly<Record<string, Probe>>
   readonly #clock: Clock
   readonly #vantage: string
@@ -54,7 +58,7 @@ export class ProbeRounds implements Probing {
   ): Promise<readonly Evidence[]> {
     const wanted = hosts === undefined ? undefined : new Set(hosts)
     const kinds = wanted === undefined ? this.#kinds : kindsOf(this.#targets.filter(({ of }) => wanted.has(of)))
-    const evidence = await Promise.all(kinds.map((kind) => this.#askKind(kind, round, deadlineMs, signal)))
+    const evidence = await Promise.all(kinds.map((kind) => this.#probeKind(kind, round, deadlineMs, signal)))
     // `concat` is used because `flat` is many times slower.
     return ([] as Evidence[]).concat(...evidence)
   }
@@ -67,8 +71,8 @@ export class ProbeRounds implements Probing {
     await Promise.all(Object.values(this.#probes).map((probe) => probe.close()))
   }
 
-  async #askKind(
-    { kind, targets, asked }: Kind,
+  async #probeKind(
+    { kind, targets, asked }: TargetsOfKind,
     round: number,
     deadlineMs: number,
     signal: AbortSignal,
@@ -126,12 +130,12 @@ export class ProbeRounds implements Probing {
   }
 }
 
-function prepare(target: RoundTarget): Prepared {
+function prepare(target: RoundTarget): PreparedTarget {
   const { of, name, address, settings } = target
   return { of, asked: { id: `${of}/${name}`, address, settings }, stat: blankStat(target) }
 }
 
-function kindsOf(all: readonly Prepared[]): Kind[] {
+function kindsOf(all: readonly PreparedTarget[]): TargetsOfKind[] {
   const byKind = Map.groupBy(all, ({ stat }) => stat.kind)
   return [...byKind].map(([kind, targets]) => ({ kind, targets, asked: targets.map(({ asked }) => asked) }))
 }
@@ -163,10 +167,10 @@ function brokenProbe(id: string): ProbeAnswer {
 }
 
 function blankStat({ of, name, kind }: RoundTarget): Stat {
-  const reference = of.startsWith(REFERENCE)
+  const reference = of.startsWith(REFERENCE_PREFIX)
   return {
     of: reference ? 'reference' : 'host',
-    target: reference ? of.slice(REFERENCE.length) : of,
+    target: reference ? of.slice(REFERENCE_PREFIX.length) : of,
     channel: name,
     kind,
     life: 0,

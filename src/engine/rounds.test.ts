@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Evidence } from '../core/state/features/evidence.ts'
 import type { Input } from '../core/state/types.ts'
-import type { Probing } from '../ports/probe.ts'
+import type { HostProber } from '../ports/probe.ts'
 import type { Engine } from './engine.ts'
 import { Rounds } from './rounds.ts'
 import { POLICY } from './testing/fakes.ts'
@@ -10,7 +10,7 @@ import { ManualClock } from './testing/manual-clock.ts'
 const INTERVAL = POLICY.intervalMs
 
 /** A prober whose rounds take `tookMs` of virtual time, or never finish. */
-class SlowProbing implements Probing {
+class SlowProbing implements HostProber {
   tookMs = 100
   readonly asked: { readonly round: number; readonly atMs: number; readonly deadlineMs: number }[] = []
   under = 0

@@ -1,5 +1,5 @@
 import type { Clock } from '../ports/clock.ts'
-import type { Probing } from '../ports/probe.ts'
+import type { HostProber } from '../ports/probe.ts'
 import type { Engine } from './engine.ts'
 
 export type RoundHealth = {
@@ -13,9 +13,9 @@ export type RoundHealth = {
 /** After this many consecutive skipped rounds, the process exits so that its supervisor restarts it. */
 export const LOST_ROUNDS_LIMIT = 3
 /** The fraction of the interval within which every target must be probed. */
-const DEADLINE_PART = 0.9
+const DEADLINE_FRACTION = 0.9
 /** A round counts as late if its start is delayed by more than this fraction of the interval. */
-const LATE_PART = 0.5
+const LATE_FRACTION = 0.5
 
 /** Starts a probe round at a fixed interval. Rounds never overlap. */
 export class Rounds {
@@ -24,7 +24,7 @@ export class Rounds {
   readonly #onLate: (sentence: string, fatal: boolean) => void
   readonly #onRound: (() => void) | undefined
   readonly #closing = new AbortController()
-  #probing: Probing
+  #probing: HostProber
   #round = 0
   #late = 0
   #lost = 0
@@ -34,7 +34,7 @@ export class Rounds {
   constructor(
     engine: Engine,
     clock: Clock,
-    probing: Probing,
+    probing: HostProber,
     onLate: (sentence: string, fatal: boolean) => void,
     onRound?: () => void,
   ) {
@@ -49,7 +49,7 @@ export class Rounds {
     return { rounds: this.#round, lateRounds: this.#late, loopLagMs: this.#lagMs, lost: this.#lost }
   }
 
-  useProbing(probing: Probing): void {
+  useProbing(probing: HostProber): void {
     this.#probing = probing
   }
 
@@ -61,7 +61,7 @@ export class Rounds {
       // After a stall of the whole process, the schedule restarts, because no stuck probe is to blame. The core
       // discards its old evidence.
       if (this.#lagMs > intervalMs) dueMs = this.#clock.now().monoMs
-      if (this.#lagMs > intervalMs * LATE_PART) {
+      if (this.#lagMs > intervalMs * LATE_FRACTION) {
         this.#late += 1
         this.#onLate(`A round started ${Math.round(this.#lagMs)} ms late.`, false)
       }
@@ -91,7 +91,7 @@ export class Rounds {
     this.#round += 1
     const round = this.#round
     this.#running = this.#probing
-      .ask(round, intervalMs * DEADLINE_PART, this.#closing.signal)
+      .ask(round, intervalMs * DEADLINE_FRACTION, this.#closing.signal)
       .then((evidence) => {
         if (this.#closing.signal.aborted) return
         this.#engine.feed({ kind: 'round', round, evidence })

@@ -2,12 +2,12 @@ import { isRecord } from '../core/json.ts'
 import type { Entries } from '../core/pair/records.ts'
 import { failure } from '../core/result.ts'
 import type { SharedResult, SharedStore, SharedWrite } from '../ports/pair.ts'
-import { Gateway, type GatewaySettings } from './gateway.ts'
+import { EtcdGateway, type GatewaySettings } from './gateway.ts'
 
 export type EtcdSettings = GatewaySettings & { readonly prefix: string; readonly leaseMs: number }
 
 type Entry = { readonly revision: number; readonly text: string }
-type Found = Map<string, Entry>
+type EntriesByKey = Map<string, Entry>
 
 const MALFORMED = failure('malformed-answer', 'The response from etcd is incomplete.')
 
@@ -16,14 +16,14 @@ const MALFORMED = failure('malformed-answer', 'The response from etcd is incompl
  * and zero values are omitted. It never touches keys outside the prefix and never compacts.
  */
 export class EtcdStore implements SharedStore {
-  readonly #gateway: Gateway
+  readonly #gateway: EtcdGateway
   readonly #prefix: string
   readonly #leaseSeconds: number
   /** The result of the last read of each set of folders, which allows fetching only the changed values. */
-  readonly #cache = new Map<string, { readonly revision: number; readonly found: Found }>()
+  readonly #cache = new Map<string, { readonly revision: number; readonly found: EntriesByKey }>()
 
   constructor(settings: EtcdSettings) {
-    this.#gateway = new Gateway(settings)
+    this.#gateway = new EtcdGateway(settings)
     this.#prefix = settings.prefix.replace(/\/?$/, '/')
     this.#leaseSeconds = Math.ceil(settings.leaseMs / 1000)
   }
@@ -61,9 +61,9 @@ export class EtcdStore implements SharedStore {
     if (!answer.ok) return answer
     const { responses, header } = answer.body
     if (!Array.isArray(responses) || responses.length !== success.length) return MALFORMED
-    const changed = this.#found(responses.slice(ranges.length))
-    const found: Found = new Map()
-    for (const [key, { revision }] of this.#found(responses.slice(0, ranges.length))) {
+    const changed = this.#parseEntries(responses.slice(ranges.length))
+    const found: EntriesByKey = new Map()
+    for (const [key, { revision }] of this.#parseEntries(responses.slice(0, ranges.length))) {
       const entry = changed.get(key) ?? known?.found.get(key)
       if (entry?.revision !== revision) {
         // The revisions went backwards, which means that etcd was restored from a backup.
@@ -93,7 +93,7 @@ export class EtcdStore implements SharedStore {
     if (!answer.ok) return answer
     const { succeeded, responses } = answer.body
     if (!Array.isArray(responses)) return MALFORMED
-    return { ok: true, isWritten: succeeded === true, found: textsOf(this.#found(responses)) }
+    return { ok: true, isWritten: succeeded === true, found: textsOf(this.#parseEntries(responses)) }
   }
 
   close(): void {
@@ -111,7 +111,7 @@ export class EtcdStore implements SharedStore {
     return encode(`${this.#prefix}${key}`)
   }
 
-  #found(responses: readonly unknown[]): Found {
+  #parseEntries(responses: readonly unknown[]): EntriesByKey {
     const pairs = responses.flatMap((each) =>
       isRecord(each) && isRecord(each.response_range) ? each.response_range.kvs : [],
     )
@@ -128,4 +128,4 @@ export class EtcdStore implements SharedStore {
 
 const encode = (text: string) => Buffer.from(text).toString('base64')
 const decode = (bytes: unknown) => (typeof bytes === 'string' ? Buffer.from(bytes, 'base64').toString('utf8') : '')
-const textsOf = (found: Found): Entries => new Map([...found].map(([key, { text }]) => [key, text]))
+const textsOf = (found: EntriesByKey): Entries => new Map([...found].map(([key, { text }]) => [key, text]))

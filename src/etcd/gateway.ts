@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { Agent, request } from 'node:http'
 import type { Revealable } from '../config/secret.ts'
 import { isRecord, parseJsonObject } from '../core/json.ts'
-import { spell } from '../core/phrase.ts'
+import { durationText } from '../core/phrase.ts'
 import { type CodedFailure, failure, type Result } from '../core/result.ts'
 import { exchange } from '../http-client/exchange.ts'
 import { connectionFailure, type EtcdCode, refusalOf } from './failures.ts'
@@ -16,14 +16,14 @@ export type GatewaySettings = {
   readonly login?: { readonly username: string; readonly password: Revealable }
 }
 
-export type Answer = Result<{ body: Readonly<Record<string, unknown>> }, CodedFailure<EtcdCode>>
+export type GatewayResult = Result<{ body: Readonly<Record<string, unknown>> }, CodedFailure<EtcdCode>>
 
-export const MAX_ANSWER_BYTES = 64 * 1024 * 1024
+export const MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 /** These errors are not retried on another endpoint, because every member would return the same one. */
-const FINAL: readonly EtcdCode[] = ['full', 'forbidden', 'login-refused', 'too-large', 'no-lease']
+const NON_RETRYABLE_CODES: readonly EtcdCode[] = ['full', 'forbidden', 'login-refused', 'too-large', 'no-lease']
 
 /** A client for etcd's JSON gateway. It prefers the endpoint that responded last and keeps connections alive. */
-export class Gateway {
+export class EtcdGateway {
   readonly #settings: GatewaySettings
   readonly #agents = new Map<string, Agent>()
   #preferred = 0
@@ -35,7 +35,7 @@ export class Gateway {
   }
 
   /** Tries each endpoint once, so the request must be idempotent. It never rejects. */
-  async call(path: string, body: object): Promise<Answer> {
+  async call(path: string, body: object): Promise<GatewayResult> {
     const { endpoints } = this.#settings
     const first = this.#preferred
     const failures = new Map<number, CodedFailure<EtcdCode>>()
@@ -43,7 +43,7 @@ export class Gateway {
       const index = (first + step) % endpoints.length
       const endpoint = endpoints[index] as string
       const answer = await this.#callLoggedIn(endpoint, path, body)
-      if (answer.ok || FINAL.includes(answer.code)) {
+      if (answer.ok || NON_RETRYABLE_CODES.includes(answer.code)) {
         this.#preferred = index
         return answer
       }
@@ -61,7 +61,7 @@ export class Gateway {
     for (const agent of this.#agents.values()) agent.destroy()
   }
 
-  async #callLoggedIn(endpoint: string, path: string, body: object): Promise<Answer> {
+  async #callLoggedIn(endpoint: string, path: string, body: object): Promise<GatewayResult> {
     const { login } = this.#settings
     if (login === undefined || this.#token !== undefined) {
       const answer = await this.#post(endpoint, path, body, this.#token)
@@ -79,7 +79,7 @@ export class Gateway {
     return this.#post(endpoint, path, body, this.#token)
   }
 
-  async #post(endpoint: string, path: string, body: object, token?: string): Promise<Answer> {
+  async #post(endpoint: string, path: string, body: object, token?: string): Promise<GatewayResult> {
     const made = await this.#agentFor(endpoint)
     if (!made.ok) return made
     const send = () =>
@@ -132,7 +132,7 @@ async function post(
   body: string,
   timeoutMs: number,
   token: string | undefined,
-): Promise<Answer> {
+): Promise<GatewayResult> {
   const headers = {
     'content-type': 'application/json',
     // With this header, a member that is cut off from the others fails immediately instead of waiting for them.
@@ -140,16 +140,16 @@ async function post(
     ...(token === undefined ? {} : { authorization: token.replace(/[^\x21-\x7e]/g, '') }),
   }
   const open = () => request(url, { method: 'POST', agent, headers })
-  const end = await exchange(open, { body, timeoutMs, maxBytes: MAX_ANSWER_BYTES })
-  if (end.ok) return answerOf(end.incoming.statusCode ?? 0, end.text)
-  if (end.cause === 'timeout') return failure('timeout', `No response within ${spell(timeoutMs)}.`)
+  const end = await exchange(open, { body, timeoutMs, maxBytes: MAX_RESPONSE_BYTES })
+  if (end.ok) return parseResponse(end.incoming.statusCode ?? 0, end.text)
+  if (end.cause === 'timeout') return failure('timeout', `No response within ${durationText(timeoutMs)}.`)
   if (end.cause === 'too-large')
-    return failure('too-large', `The response from etcd is larger than ${MAX_ANSWER_BYTES} bytes.`)
+    return failure('too-large', `The response from etcd is larger than ${MAX_RESPONSE_BYTES} bytes.`)
   return connectionFailure(end.detail, end.stale)
 }
 
 /** Parses a response. A stream, such as a lease renewal, has one message per line, wrapped in `result` or `error`. */
-function answerOf(status: number, text: string): Answer {
+function parseResponse(status: number, text: string): GatewayResult {
   const message = parseJsonObject(text.split('\n', 1)[0] as string)
   const body = isRecord(message?.result) ? message.result : message
   if (status === 200 && isRecord(body?.header)) return { ok: true, body }

@@ -1,11 +1,11 @@
 import { SecretMissing } from '../config/secret.ts'
 import { duration } from '../config/values.ts'
-import type { HttpAnswer, HttpCall, HttpFailure } from '../http-client/call.ts'
-import type { BeatOutcome } from '../ports/heartbeat.ts'
+import type { HttpCall, HttpFailure, HttpResponse } from '../http-client/call.ts'
+import type { HeartbeatOutcome } from '../ports/heartbeat.ts'
 import { pinning } from '../tls/pinning.ts'
 
 /** Returns the HTTP settings that all heartbeat types share. */
-export const callKeys = () => ({
+export const httpSettings = () => ({
   timeout: duration(100, 60_000).prefault('10s').describe('The timeout for one request.'),
   tls: pinning().optional(),
 })
@@ -16,20 +16,20 @@ export function addressOf(secret: string): URL | undefined {
   return url !== null && (url.protocol === 'https:' || url.protocol === 'http:') ? url : undefined
 }
 
-export const NO_ADDRESS = 'the secret is not a URL that begins with https:// or http://'
+export const INVALID_URL_MESSAGE = 'the secret is not a URL that begins with https:// or http://'
 
 /** Returns a copy of the URL with escaped segments appended to its path. The query is kept. */
-export function below(url: URL, ...parts: readonly string[]): URL {
+export function appendPath(url: URL, ...parts: readonly string[]): URL {
   const longer = new URL(url)
   const path = longer.pathname.replace(/\/+$/, '')
   longer.pathname = [path, ...parts.map(encodeURIComponent)].join('/')
   return longer
 }
 
-export type Call = (call: HttpCall) => Promise<HttpAnswer | HttpFailure>
+export type HttpCaller = (call: HttpCall) => Promise<HttpResponse | HttpFailure>
 
 /** Imports the HTTP client on demand, so that TLS is loaded only if a heartbeat is configured. */
-export async function loadHttpCall(): Promise<Call> {
+export async function loadHttpCall(): Promise<HttpCaller> {
   const { httpCall } = await import('../http-client/call.ts')
   return httpCall
 }
@@ -52,42 +52,42 @@ export const HEARTBEAT_FAILURES = [
 ] as const
 export type HeartbeatFailureCode = (typeof HEARTBEAT_FAILURES)[number]
 
-type Missed = Extract<BeatOutcome, { ok: false }>
+type FailedBeat = Extract<HeartbeatOutcome, { ok: false }>
 
-export const TAKEN: BeatOutcome = { ok: true }
+export const BEAT_ACCEPTED: HeartbeatOutcome = { ok: true }
 
-export function missed(code: HeartbeatFailureCode, sentence: string, retryAfterMs?: number): Missed {
+export function failedBeat(code: HeartbeatFailureCode, sentence: string, retryAfterMs?: number): FailedBeat {
   return { ok: false, code, sentence, retryAfterMs }
 }
 
 /** Returns the outcome of a request that got no response. */
-export function unanswered({ code, sentence }: HttpFailure): Missed {
-  return missed(code, sentence)
+export function noResponse({ code, sentence }: HttpFailure): FailedBeat {
+  return failedBeat(code, sentence)
 }
 
 /**
  * Maps an HTTP status to an outcome, for statuses that the service does not document specifically. The response body is
  * omitted because it may echo the secret URL. A redirect is not followed, so it counts as a wrong URL.
  */
-export function outcomeOf({ status, retryAfterMs }: HttpAnswer): BeatOutcome {
-  if (status >= 200 && status < 300) return TAKEN
+export function outcomeOf({ status, retryAfterMs }: HttpResponse): HeartbeatOutcome {
+  if (status >= 200 && status < 300) return BEAT_ACCEPTED
   const said = `the server returned HTTP ${status}`
   if (status >= 300 && status < 400) {
-    return missed('rejected', `${said}, a redirect, which is not followed: give the final address`)
+    return failedBeat('rejected', `${said}, a redirect, which is not followed: give the final address`)
   }
-  if (status === 401 || status === 403) return missed('credentials-refused', `${said}: access was denied`)
-  if (status === 404 || status === 410) return missed('not-found', `${said}: the address was not found`)
-  if (status === 429) return missed('rate-limited', `${said}: too many requests`, retryAfterMs)
-  if (status >= 500) return missed('server-error', said, retryAfterMs)
-  return missed('rejected', said)
+  if (status === 401 || status === 403) return failedBeat('credentials-refused', `${said}: access was denied`)
+  if (status === 404 || status === 410) return failedBeat('not-found', `${said}: the address was not found`)
+  if (status === 429) return failedBeat('rate-limited', `${said}: too many requests`, retryAfterMs)
+  if (status >= 500) return failedBeat('server-error', said, retryAfterMs)
+  return failedBeat('rejected', said)
 }
 
 /** Runs `call` and turns an unreadable secret into a failed outcome whose message does not reveal the secret. */
-export async function withSecrets(call: () => Promise<BeatOutcome>): Promise<BeatOutcome> {
+export async function withSecrets(call: () => Promise<HeartbeatOutcome>): Promise<HeartbeatOutcome> {
   try {
     return await call()
   } catch (error) {
-    if (error instanceof SecretMissing) return missed('secret-missing', error.message)
+    if (error instanceof SecretMissing) return failedBeat('secret-missing', error.message)
     throw error
   }
 }

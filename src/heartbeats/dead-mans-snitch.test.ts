@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { Disclosed } from '../config/secret.ts'
+import { InMemorySecret } from '../config/secret.ts'
 import { ChannelServer } from '../lab/servers/channels/channel-server.ts'
-import { DeadMansSnitchManners, type LabCheckIn } from '../lab/servers/heartbeats/dead-mans-snitch.ts'
+import { DeadMansSnitchEmulator, type LabCheckIn } from '../lab/servers/heartbeats/dead-mans-snitch.ts'
 import type { HeartbeatReport } from '../ports/heartbeat.ts'
 import { deadMansSnitchDriver, schema } from './dead-mans-snitch.ts'
 
@@ -12,7 +12,7 @@ let server: ChannelServer
 let checkIns: LabCheckIn[]
 beforeEach(async () => {
   checkIns = []
-  const manners = new DeadMansSnitchManners()
+  const manners = new DeadMansSnitchEmulator()
   manners.snitches.set('c2354d53d2', checkIns)
   server = await ChannelServer.open(manners)
 })
@@ -21,7 +21,7 @@ afterEach(() => server.stop())
 const snitch = (token = 'c2354d53d2') =>
   deadMansSnitchDriver.create('snitch', {
     ...schema.parse({ token: { env: 'UNUSED' }, base: server.url, timeout: '5s' }),
-    token: new Disclosed(token),
+    token: new InMemorySecret(token),
   })
 
 test('a snitch check-in carries a non-zero exit status when the watchdog is unhealthy', async () => {

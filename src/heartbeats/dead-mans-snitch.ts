@@ -1,19 +1,19 @@
 import { z } from 'zod'
 import { secret } from '../config/values.ts'
-import type { BeatOutcome, HeartbeatDriver, HeartbeatReport, HeartbeatSender } from '../ports/heartbeat.ts'
+import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../ports/heartbeat.ts'
 import type { SettingsOf } from '../ports/settings.ts'
 import {
   addressOf,
-  below,
-  type Call,
-  callKeys,
+  appendPath,
+  failedBeat,
+  type HttpCaller,
+  httpSettings,
   loadHttpCall,
-  missed,
+  noResponse,
   outcomeOf,
-  unanswered,
   withSecrets,
 } from './call.ts'
-import { cutBytes, reportLine } from './report-text.ts'
+import { reportLine, truncateUtf8 } from './report-text.ts'
 
 /** The configuration of a `dead-mans-snitch` heartbeat. */
 export const schema = z.strictObject({
@@ -24,7 +24,7 @@ export const schema = z.strictObject({
     .url({ protocol: /^https?$/, error: 'the address of a server is expected, such as https://nosnch.in' })
     .prefault('https://nosnch.in')
     .describe('The base URL for check-ins.'),
-  ...callKeys(),
+  ...httpSettings(),
 })
 
 type DeadMansSnitchSettings = SettingsOf<typeof schema>
@@ -46,21 +46,21 @@ class DeadMansSnitch implements HeartbeatSender {
   readonly name: string
   readonly type = 'dead-mans-snitch'
   readonly #settings: DeadMansSnitchSettings
-  readonly #call: Call
+  readonly #call: HttpCaller
 
-  constructor(name: string, settings: DeadMansSnitchSettings, call: Call) {
+  constructor(name: string, settings: DeadMansSnitchSettings, call: HttpCaller) {
     this.name = name
     this.#settings = settings
     this.#call = call
   }
 
-  beat(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome> {
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
     return withSecrets(async () => {
       const { base, token, timeout, tls } = this.#settings
       const server = addressOf(base)
-      if (server === undefined) return missed('bad-address', 'its address does not begin with https:// or http://')
-      const url = below(server, token.reveal())
-      url.searchParams.set('m', cutBytes(reportLine(report), MAX_MESSAGE_BYTES))
+      if (server === undefined) return failedBeat('bad-address', 'its address does not begin with https:// or http://')
+      const url = appendPath(server, token.reveal())
+      url.searchParams.set('m', truncateUtf8(reportLine(report), MAX_MESSAGE_BYTES))
       url.searchParams.set('s', report.well ? '0' : '1')
       const answer = await this.#call({
         url: url.href,
@@ -68,9 +68,9 @@ class DeadMansSnitch implements HeartbeatSender {
         signal,
         tls,
       })
-      if (!answer.ok) return unanswered(answer)
+      if (!answer.ok) return noResponse(answer)
       if (answer.status === 404) {
-        return missed('not-found', "Dead Man's Snitch has no snitch with this token (404): copy it again")
+        return failedBeat('not-found', "Dead Man's Snitch has no snitch with this token (404): copy it again")
       }
       return outcomeOf(answer)
     })

@@ -1,7 +1,11 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { Disclosed } from '../config/secret.ts'
+import { InMemorySecret } from '../config/secret.ts'
 import { ChannelServer } from '../lab/servers/channels/channel-server.ts'
-import { HealthchecksManners, type HealthchecksOptions, type LabCheck } from '../lab/servers/heartbeats/healthchecks.ts'
+import {
+  HealthchecksEmulator,
+  type HealthchecksOptions,
+  type LabCheck,
+} from '../lab/servers/heartbeats/healthchecks.ts'
 import type { HeartbeatReport } from '../ports/heartbeat.ts'
 import { healthchecksDriver, schema } from './healthchecks.ts'
 
@@ -13,13 +17,13 @@ const HEALTHY: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' 
 const unhealthy = (...reasons: string[]): HeartbeatReport => ({ ...HEALTHY, well: false, reasons })
 
 let server: ChannelServer
-let manners: HealthchecksManners
+let manners: HealthchecksEmulator
 let check: LabCheck
 let nowMs: number
 
 async function open(options: Partial<HealthchecksOptions> = {}): Promise<void> {
   nowMs = 1e12
-  manners = new HealthchecksManners({
+  manners = new HealthchecksEmulator({
     pingKey: KEY,
     bodyLimit: 10_000,
     saysOkAnyway: false,
@@ -40,12 +44,12 @@ async function reopen(options: Partial<HealthchecksOptions>): Promise<void> {
 const byUuid = (uuid = UUID) =>
   healthchecksDriver.create('outside', {
     ...schema.parse({ url: { env: 'UNUSED' }, timeout: '5s' }),
-    url: new Disclosed(`${server.url}/ping/${uuid}`),
+    url: new InMemorySecret(`${server.url}/ping/${uuid}`),
   })
 const bySlug = (slug: string, more: Record<string, unknown> = {}, key = KEY) =>
   healthchecksDriver.create('outside', {
     ...schema.parse({ pingKey: { env: 'UNUSED' }, slug, base: `${server.url}/ping/`, ...more }),
-    pingKey: new Disclosed(key),
+    pingKey: new InMemorySecret(key),
   })
 
 describe('a check', () => {
@@ -90,7 +94,7 @@ describe('a check', () => {
   test('the query of a ping URL is preserved', async () => {
     const outside = await healthchecksDriver.create('outside', {
       ...schema.parse({ url: { env: 'UNUSED' } }),
-      url: new Disclosed(`${server.url}/${KEY}/made/?create=1\n`),
+      url: new InMemorySecret(`${server.url}/${KEY}/made/?create=1\n`),
     })
     expect(await outside.beat(unhealthy('x'), never)).toEqual({ ok: true })
     expect(server.requests.at(-1)?.path).toBe(`/${KEY}/made/fail`)

@@ -1,22 +1,22 @@
 import { z } from 'zod'
 import { secret } from '../config/values.ts'
-import type { HttpAnswer } from '../http-client/call.ts'
-import type { BeatOutcome, HeartbeatDriver, HeartbeatReport, HeartbeatSender } from '../ports/heartbeat.ts'
+import type { HttpResponse } from '../http-client/call.ts'
+import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../ports/heartbeat.ts'
 import type { SettingsOf } from '../ports/settings.ts'
 import {
   addressOf,
-  below,
-  type Call,
-  callKeys,
+  appendPath,
+  BEAT_ACCEPTED,
+  failedBeat,
+  type HttpCaller,
+  httpSettings,
+  INVALID_URL_MESSAGE,
   loadHttpCall,
-  missed,
-  NO_ADDRESS,
+  noResponse,
   outcomeOf,
-  TAKEN,
-  unanswered,
   withSecrets,
 } from './call.ts'
-import { cutBytes, reportText } from './report-text.ts'
+import { reportText, truncateUtf8 } from './report-text.ts'
 
 /** The configuration of a `healthchecks` heartbeat. */
 export const schema = z
@@ -40,7 +40,7 @@ export const schema = z
       .boolean()
       .default(false)
       .describe('With a slug: create the check on the first ping (`?create=1`) if it does not exist.'),
-    ...callKeys(),
+    ...httpSettings(),
   })
   .refine(({ url, pingKey, slug }) => (url === undefined) !== (pingKey === undefined && slug === undefined), {
     path: ['url'],
@@ -61,9 +61,9 @@ export const healthchecksDriver = {
 } satisfies HeartbeatDriver<HealthchecksSettings>
 
 /** The number of body bytes that a server stores by default (`PING_BODY_LIMIT`). hc-ping.com accepts 100 kB. */
-const USUAL_BODY_LIMIT = 10_000
+const DEFAULT_BODY_LIMIT = 10_000
 const MAX_BODY_LIMIT = 100_000
-const MAX_ANSWER = 200
+const MAX_RESPONSE_LENGTH = 200
 
 /**
  * Sends heartbeats through the Healthchecks pinging API (https://healthchecks.io/docs/http_api/). The bare URL signals
@@ -76,38 +76,38 @@ export class Healthchecks implements HeartbeatSender {
   readonly name: string
   readonly type = 'healthchecks'
   readonly #settings: HealthchecksSettings
-  readonly #call: Call
-  #bodyLimit = USUAL_BODY_LIMIT
+  readonly #call: HttpCaller
+  #bodyLimit = DEFAULT_BODY_LIMIT
 
-  constructor(name: string, settings: HealthchecksSettings, call: Call) {
+  constructor(name: string, settings: HealthchecksSettings, call: HttpCaller) {
     this.name = name
     this.#settings = settings
     this.#call = call
   }
 
-  beat(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome> {
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
     return this.#ping(report.well ? [] : ['fail'], reportText(report), signal)
   }
 
-  start(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome> {
+  start(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
     return this.#ping(['start'], `${report.sender}: started`, signal)
   }
 
-  #ping(action: readonly string[], body: string, signal: AbortSignal): Promise<BeatOutcome> {
+  #ping(action: readonly string[], body: string, signal: AbortSignal): Promise<HeartbeatOutcome> {
     return withSecrets(async () => {
       const check = this.#address()
-      if (check === undefined) return missed('bad-address', NO_ADDRESS)
-      const url = below(check, ...action)
+      if (check === undefined) return failedBeat('bad-address', INVALID_URL_MESSAGE)
+      const url = appendPath(check, ...action)
       const answer = await this.#call({
         url: url.href,
-        body: cutBytes(body, this.#bodyLimit),
+        body: truncateUtf8(body, this.#bodyLimit),
         headers: { 'content-type': 'text/plain; charset=utf-8' },
         timeoutMs: this.#settings.timeout,
         signal,
         tls: this.#settings.tls,
       })
-      if (!answer.ok) return unanswered(answer)
-      this.#learnLimit(answer)
+      if (!answer.ok) return noResponse(answer)
+      this.#updateBodyLimit(answer)
       return this.#outcome(answer)
     })
   }
@@ -116,41 +116,47 @@ export class Healthchecks implements HeartbeatSender {
     const { url, pingKey, slug = '', base, create } = this.#settings
     const address = addressOf(url?.reveal() ?? base)
     if (address === undefined) return undefined
-    const check = pingKey === undefined ? address : below(address, pingKey.reveal(), slug)
+    const check = pingKey === undefined ? address : appendPath(address, pingKey.reveal(), slug)
     if (create) check.searchParams.set('create', '1')
     return check
   }
 
-  #learnLimit({ headers }: HttpAnswer): void {
+  #updateBodyLimit({ headers }: HttpResponse): void {
     const limit = Number(headers['ping-body-limit'])
     if (Number.isInteger(limit) && limit >= 0) this.#bodyLimit = Math.min(limit, MAX_BODY_LIMIT)
   }
 
-  #outcome(answer: HttpAnswer): BeatOutcome {
+  #outcome(answer: HttpResponse): HeartbeatOutcome {
     const { status, text, retryAfterMs } = answer
     // Older servers respond with 200 and `OK (not found)` or `OK (rate limited)`, although the ping did not count.
     const words = status === 200 ? text.slice(0, 100) : ''
-    if (status === 404 || /\(not found\)/i.test(words)) return missed('not-found', this.#unknown(status))
+    if (status === 404 || /\(not found\)/i.test(words)) return failedBeat('not-found', this.#notFoundMessage(status))
     if (status === 429 || /\(rate limited\)/i.test(words)) {
-      return missed('rate-limited', 'Healthchecks accepts at most 5 pings per minute for each check', retryAfterMs)
+      return failedBeat('rate-limited', 'Healthchecks accepts at most 5 pings per minute for each check', retryAfterMs)
     }
     if (status === 409) {
-      return missed(
+      return failedBeat(
         'ambiguous',
         'several checks of the project have this slug (409), and none was pinged: give one of them another slug, or use the URL with its uuid',
       )
     }
     if (status === 400) {
-      return missed('rejected', 'Healthchecks does not recognise the address as a check (400): copy its ping URL again')
+      return failedBeat(
+        'rejected',
+        'Healthchecks does not recognise the address as a check (400): copy its ping URL again',
+      )
     }
     // Healthchecks responds with a word or two of plain text. Anything else is probably a login page or a proxy.
-    if (status >= 200 && status < 300 && (text.length > MAX_ANSWER || text.includes('<'))) {
-      return missed('malformed-answer', `the response (HTTP ${status}) is not from Healthchecks: check the ping URL`)
+    if (status >= 200 && status < 300 && (text.length > MAX_RESPONSE_LENGTH || text.includes('<'))) {
+      return failedBeat(
+        'malformed-answer',
+        `the response (HTTP ${status}) is not from Healthchecks: check the ping URL`,
+      )
     }
-    return status === 201 ? TAKEN : outcomeOf(answer)
+    return status === 201 ? BEAT_ACCEPTED : outcomeOf(answer)
   }
 
-  #unknown(status: number): string {
+  #notFoundMessage(status: number): string {
     const what =
       this.#settings.slug === undefined ? 'no check with this address' : 'no check with this ping key and slug'
     const remedy =

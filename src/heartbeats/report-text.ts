@@ -12,7 +12,7 @@ export function reportLine({ well, reasons, sender }: HeartbeatReport): string {
 }
 
 /** Truncates the text to `max` bytes of UTF-8 at a character boundary, and ends truncated text with an ellipsis. */
-export function cutBytes(text: string, max: number): string {
+export function truncateUtf8(text: string, max: number): string {
   const whole = text.toWellFormed()
   if (Buffer.byteLength(whole) <= max) return whole
   const ellipsis = '…'

@@ -2,7 +2,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { z } from 'zod'
-import { Disclosed, Secret } from '../config/secret.ts'
+import { InMemorySecret, Secret } from '../config/secret.ts'
 import { type ChannelMode, ChannelServer } from '../lab/servers/channels/channel-server.ts'
 import type { HeartbeatDriver, HeartbeatReport } from '../ports/heartbeat.ts'
 import { HEARTBEAT_FAILURES } from './call.ts'
@@ -28,7 +28,7 @@ beforeAll(async () => {
 })
 afterAll(() => server.stop())
 
-type Form = (server: string, secret: (text: string) => Disclosed | Secret) => Record<string, unknown>
+type Form = (server: string, secret: (text: string) => InMemorySecret | Secret) => Record<string, unknown>
 const FORMS: readonly (readonly [HeartbeatDriver, Form])[] = [
   [healthchecksDriver, (at, secret) => ({ url: secret(`${at}/${SECRET}`), create: false })],
   [healthchecksDriver, (at, secret) => ({ base: at, pingKey: secret(SECRET), slug: 'a', create: true })],
@@ -50,7 +50,7 @@ function expectNoSecret(outcome: unknown): void {
 }
 
 describe.each(FORMS)('%o', (driver, form) => {
-  const disclosed = (text: string) => new Disclosed(text)
+  const disclosed = (text: string) => new InMemorySecret(text)
 
   test.each([300, 400, 401, 403, 404, 409, 410, 418, 429, 500, 503])(
     'a heartbeat reveals no secret after status %i',

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { Disclosed } from '../config/secret.ts'
+import { InMemorySecret } from '../config/secret.ts'
 import { ChannelServer } from '../lab/servers/channels/channel-server.ts'
-import { type LabPush, UptimeKumaManners } from '../lab/servers/heartbeats/uptime-kuma.ts'
+import { type LabPush, UptimeKumaEmulator } from '../lab/servers/heartbeats/uptime-kuma.ts'
 import type { HeartbeatReport } from '../ports/heartbeat.ts'
 import { schema, uptimeKumaDriver } from './uptime-kuma.ts'
 
@@ -9,11 +9,11 @@ const never = new AbortController().signal
 const HEALTHY: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
 
 let server: ChannelServer
-let manners: UptimeKumaManners
+let manners: UptimeKumaEmulator
 let pushes: LabPush[]
 beforeEach(async () => {
   pushes = []
-  manners = new UptimeKumaManners()
+  manners = new UptimeKumaEmulator()
   manners.monitors.set('tOkEn', { active: true, pushes })
   server = await ChannelServer.open(manners)
 })
@@ -22,7 +22,7 @@ afterEach(() => server.stop())
 const kuma = (path = '/api/push/tOkEn?status=up&msg=OK&ping=') =>
   uptimeKumaDriver.create('kuma', {
     ...schema.parse({ url: { env: 'UNUSED' }, timeout: '5s' }),
-    url: new Disclosed(`${server.url}${path}`),
+    url: new InMemorySecret(`${server.url}${path}`),
   })
 
 test('Uptime Kuma receives the status, the message and the duration of the previous request', async () => {

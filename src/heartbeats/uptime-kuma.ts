@@ -1,29 +1,29 @@
 import { z } from 'zod'
 import { secret } from '../config/values.ts'
 import { parseJsonObject } from '../core/json.ts'
-import type { HttpAnswer } from '../http-client/call.ts'
-import type { BeatOutcome, HeartbeatDriver, HeartbeatReport, HeartbeatSender } from '../ports/heartbeat.ts'
+import type { HttpResponse } from '../http-client/call.ts'
+import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../ports/heartbeat.ts'
 import type { SettingsOf } from '../ports/settings.ts'
 import {
   addressOf,
-  type Call,
-  callKeys,
+  BEAT_ACCEPTED,
+  failedBeat,
+  type HttpCaller,
+  httpSettings,
+  INVALID_URL_MESSAGE,
   loadHttpCall,
-  missed,
-  NO_ADDRESS,
+  noResponse,
   outcomeOf,
-  TAKEN,
-  unanswered,
   withSecrets,
 } from './call.ts'
-import { cutBytes, reportLine } from './report-text.ts'
+import { reportLine, truncateUtf8 } from './report-text.ts'
 
 /** The configuration of an `uptime-kuma` heartbeat. */
 export const schema = z.strictObject({
   url: secret('token').describe(
     'The push URL of a monitor of type Push, as Uptime Kuma shows it (`https://HOST/api/push/TOKEN...`). Keep it secret: anyone who has it can report the watchdog as healthy.',
   ),
-  ...callKeys(),
+  ...httpSettings(),
 })
 
 type UptimeKumaSettings = SettingsOf<typeof schema>
@@ -53,22 +53,22 @@ class UptimeKuma implements HeartbeatSender {
   readonly name: string
   readonly type = 'uptime-kuma'
   readonly #settings: UptimeKumaSettings
-  readonly #call: Call
+  readonly #call: HttpCaller
   #lastTookMs: number | undefined
 
-  constructor(name: string, settings: UptimeKumaSettings, call: Call) {
+  constructor(name: string, settings: UptimeKumaSettings, call: HttpCaller) {
     this.name = name
     this.#settings = settings
     this.#call = call
   }
 
-  beat(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome> {
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
     return withSecrets(async () => {
       const url = addressOf(this.#settings.url.reveal())
-      if (url === undefined) return missed('bad-address', NO_ADDRESS)
+      if (url === undefined) return failedBeat('bad-address', INVALID_URL_MESSAGE)
       // The URL that Kuma displays already contains these parameters, so they are overwritten.
       url.searchParams.set('status', report.well ? 'up' : 'down')
-      url.searchParams.set('msg', cutBytes(reportLine(report), MAX_MESSAGE_BYTES))
+      url.searchParams.set('msg', truncateUtf8(reportLine(report), MAX_MESSAGE_BYTES))
       url.searchParams.set('ping', this.#lastTookMs === undefined ? '' : String(Math.round(this.#lastTookMs)))
       const begunMs = performance.now()
       const answer = await this.#call({
@@ -77,32 +77,32 @@ class UptimeKuma implements HeartbeatSender {
         signal,
         tls: this.#settings.tls,
       })
-      if (!answer.ok) return unanswered(answer)
+      if (!answer.ok) return noResponse(answer)
       this.#lastTookMs = performance.now() - begunMs
       return outcomeFrom(answer)
     })
   }
 }
 
-function outcomeFrom(answer: HttpAnswer): BeatOutcome {
+function outcomeFrom(answer: HttpResponse): HeartbeatOutcome {
   const { status, text } = answer
-  const said = wordOf(text)
+  const said = parsePushResponse(text)
   // Depending on its version, Kuma sends this error with status 404, 500 or 200.
   if (status === 404 || (said?.ok === false && /not found or not active/i.test(said.msg))) {
     const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): check whether it is paused or deleted`
-    return missed('not-found', sentence)
+    return failedBeat('not-found', sentence)
   }
   if (status < 200 || status >= 300) return outcomeOf(answer)
   if (said === undefined) {
-    return missed(
+    return failedBeat(
       'malformed-answer',
       `the response (HTTP ${status}) is not from Uptime Kuma: check that the URL belongs to a Push monitor`,
     )
   }
-  return said.ok ? TAKEN : missed('rejected', 'Uptime Kuma rejected the heartbeat (ok: false)')
+  return said.ok ? BEAT_ACCEPTED : failedBeat('rejected', 'Uptime Kuma rejected the heartbeat (ok: false)')
 }
 
-function wordOf(text: string): { readonly ok: boolean; readonly msg: string } | undefined {
+function parsePushResponse(text: string): { readonly ok: boolean; readonly msg: string } | undefined {
   const { ok, msg } = parseJsonObject(text) ?? {}
   return typeof ok === 'boolean' ? { ok, msg: typeof msg === 'string' ? msg : '' } : undefined
 }

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { Disclosed } from '../config/secret.ts'
+import { InMemorySecret } from '../config/secret.ts'
 import type { HeartbeatReport } from '../ports/heartbeat.ts'
 import { schema, urlDriver } from './url.ts'
 
@@ -31,7 +31,7 @@ async function textOf(incoming: IncomingMessage): Promise<string> {
   return text
 }
 
-const at = (path: string) => new Disclosed(`http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`)
+const at = (path: string) => new InMemorySecret(`http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`)
 function call(more: Record<string, unknown> = {}, settings: Record<string, unknown> = {}) {
   return urlDriver.create('any', {
     ...schema.parse({ url: { env: 'UNUSED' }, ...settings }),
@@ -53,7 +53,7 @@ test('failUrl is requested while the watchdog is unhealthy', async () => {
 
 test('a URL heartbeat sends a body and a token if configured', async () => {
   const settings = { method: 'POST' }
-  const more = { token: new Disclosed('hunter2'), failUrl: at('/fail') }
+  const more = { token: new InMemorySecret('hunter2'), failUrl: at('/fail') }
   await (await call(more, settings)).beat(HEALTHY, never)
   await (await call(more, settings)).beat(UNHEALTHY, never)
   await (await call({}, { method: 'HEAD' })).beat(HEALTHY, never)

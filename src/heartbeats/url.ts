@@ -1,19 +1,19 @@
 import { z } from 'zod'
 import { secret } from '../config/values.ts'
-import type { BeatOutcome, HeartbeatDriver, HeartbeatReport, HeartbeatSender } from '../ports/heartbeat.ts'
+import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../ports/heartbeat.ts'
 import type { SettingsOf } from '../ports/settings.ts'
 import {
   addressOf,
-  type Call,
-  callKeys,
+  failedBeat,
+  type HttpCaller,
+  httpSettings,
+  INVALID_URL_MESSAGE,
   loadHttpCall,
-  missed,
-  NO_ADDRESS,
+  noResponse,
   outcomeOf,
-  unanswered,
   withSecrets,
 } from './call.ts'
-import { cutBytes, reportText } from './report-text.ts'
+import { reportText, truncateUtf8 } from './report-text.ts'
 
 /** The configuration of a `url` heartbeat. */
 export const schema = z.strictObject({
@@ -34,7 +34,7 @@ export const schema = z.strictObject({
   token: secret('token')
     .optional()
     .describe('A token to send as `Authorization: Bearer ...`, if the service requires one.'),
-  ...callKeys(),
+  ...httpSettings(),
 })
 
 type UrlSettings = SettingsOf<typeof schema>
@@ -53,21 +53,21 @@ class UrlHeartbeat implements HeartbeatSender {
   readonly name: string
   readonly type = 'url'
   readonly #settings: UrlSettings
-  readonly #call: Call
+  readonly #call: HttpCaller
 
-  constructor(name: string, settings: UrlSettings, call: Call) {
+  constructor(name: string, settings: UrlSettings, call: HttpCaller) {
     this.name = name
     this.#settings = settings
     this.#call = call
   }
 
-  beat(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome> {
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
     const { url, failUrl, method, token, timeout, tls } = this.#settings
     const secret = report.well ? url : failUrl
     if (secret === undefined) return Promise.resolve({ ok: true, skipped: true })
     return withSecrets(async () => {
       const address = addressOf(secret.reveal())
-      if (address === undefined) return missed('bad-address', NO_ADDRESS)
+      if (address === undefined) return failedBeat('bad-address', INVALID_URL_MESSAGE)
       const hasBody = method === 'POST' || method === 'PUT'
       const answer = await this.#call({
         url: address.href,
@@ -76,12 +76,12 @@ class UrlHeartbeat implements HeartbeatSender {
           ...(hasBody ? { 'content-type': 'text/plain; charset=utf-8' } : {}),
           ...(token === undefined ? {} : { authorization: `Bearer ${token.reveal()}` }),
         },
-        ...(hasBody ? { body: cutBytes(reportText(report), MAX_BODY_BYTES) } : {}),
+        ...(hasBody ? { body: truncateUtf8(reportText(report), MAX_BODY_BYTES) } : {}),
         timeoutMs: timeout,
         signal,
         tls,
       })
-      return answer.ok ? outcomeOf(answer) : unanswered(answer)
+      return answer.ok ? outcomeOf(answer) : noResponse(answer)
     })
   }
 }

@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { selfSigned } from '../../test/sockets/certificate.ts'
-import { Disclosed } from '../config/secret.ts'
+import { InMemorySecret } from '../config/secret.ts'
 import type { HeartbeatReport } from '../ports/heartbeat.ts'
 import { schema, watchdogDriver } from './watchdog.ts'
 
@@ -40,7 +40,7 @@ function other(tls: Record<string, unknown>, path = '') {
   const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}${path}`
   return watchdogDriver.create('other', {
     ...schema.parse({ url, expectedAs: 'site.a', token: { env: 'UNUSED' }, tls, timeout: '5s' }),
-    token: new Disclosed('hunter2'),
+    token: new InMemorySecret('hunter2'),
   })
 }
 

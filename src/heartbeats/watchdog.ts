@@ -1,19 +1,19 @@
 import { z } from 'zod'
 import { entryName, secret } from '../config/values.ts'
-import type { BeatOutcome, HeartbeatDriver, HeartbeatReport, HeartbeatSender } from '../ports/heartbeat.ts'
+import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../ports/heartbeat.ts'
 import type { SettingsOf } from '../ports/settings.ts'
 import {
   addressOf,
-  below,
-  type Call,
-  callKeys,
+  appendPath,
+  failedBeat,
+  type HttpCaller,
+  httpSettings,
   loadHttpCall,
-  missed,
+  noResponse,
   outcomeOf,
-  unanswered,
   withSecrets,
 } from './call.ts'
-import { cutBytes } from './report-text.ts'
+import { truncateUtf8 } from './report-text.ts'
 
 const ADDRESS_EXPECTED =
   'the address of the other watchdog is expected, such as https://watch.example.org:8000, without credentials, query or fragment'
@@ -29,7 +29,7 @@ export const schema = z.strictObject({
     .describe('The HTTP address of the other watchdog. Behind a proxy, include the path.'),
   expectedAs: entryName().describe('The name of this watchdog’s entry in the other watchdog’s `deadman.expect`.'),
   token: secret('token').describe('The token of that entry, or the other watchdog’s `hooks` token.'),
-  ...callKeys(),
+  ...httpSettings(),
 })
 
 type WatchdogSettings = SettingsOf<typeof schema>
@@ -52,24 +52,24 @@ class WatchdogHeartbeat implements HeartbeatSender {
   readonly name: string
   readonly type = 'watchdog'
   readonly #settings: WatchdogSettings
-  readonly #call: Call
+  readonly #call: HttpCaller
 
-  constructor(name: string, settings: WatchdogSettings, call: Call) {
+  constructor(name: string, settings: WatchdogSettings, call: HttpCaller) {
     this.name = name
     this.#settings = settings
     this.#call = call
   }
 
-  beat(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome> {
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
     return withSecrets(async () => {
       const { url, expectedAs, token, timeout, tls } = this.#settings
       const server = addressOf(url)
-      if (server === undefined) return missed('bad-address', 'its address does not begin with https:// or http://')
+      if (server === undefined) return failedBeat('bad-address', 'its address does not begin with https:// or http://')
       const answer = await this.#call({
-        url: below(server, 'heartbeats', expectedAs).href,
+        url: appendPath(server, 'heartbeats', expectedAs).href,
         body: JSON.stringify({
           status: report.well ? 'well' : 'ill',
-          reasons: report.reasons.slice(0, MAX_REASONS).map((reason) => cutBytes(reason, MAX_REASON_BYTES)),
+          reasons: report.reasons.slice(0, MAX_REASONS).map((reason) => truncateUtf8(reason, MAX_REASON_BYTES)),
           sender: report.sender,
         }),
         headers: { 'content-type': 'application/json', authorization: `Bearer ${token.reveal()}` },
@@ -77,9 +77,9 @@ class WatchdogHeartbeat implements HeartbeatSender {
         signal,
         tls,
       })
-      if (!answer.ok) return unanswered(answer)
+      if (!answer.ok) return noResponse(answer)
       if (answer.status === 404) {
-        return missed(
+        return failedBeat(
           'not-found',
           `the other watchdog expects no heartbeat named ${expectedAs} (404): add it to its deadman.expect`,
         )

@@ -2,10 +2,10 @@ import { type ClientRequest, request as plainRequest, type RequestOptions } from
 import { request as tlsRequest } from 'node:https'
 import { connect, isIP, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
-import { spell } from '../core/phrase.ts'
+import { durationText } from '../core/phrase.ts'
 import type { Failure } from '../core/result.ts'
 import { loadPin, type Pin, type Pinning } from '../tls/pinning.ts'
-import { type Broken, exchange } from './exchange.ts'
+import { type ExchangeError, exchange } from './exchange.ts'
 
 export type HttpCall = {
   readonly url: string
@@ -36,7 +36,7 @@ export type HttpFailure = Failure<{
 }>
 
 /** A response with any status. Redirects are never followed, because that would turn a POST into an empty GET. */
-export type HttpAnswer = {
+export type HttpResponse = {
   readonly ok: true
   readonly status: number
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>
@@ -47,11 +47,18 @@ export type HttpAnswer = {
   readonly retryAfterMs?: number
 }
 
-const MAX_ANSWER_BYTES = 256 * 1024
-const NOT_SENT = new Set(['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'EHOSTUNREACH', 'ENETUNREACH', 'EADDRNOTAVAIL'])
+const MAX_RESPONSE_BYTES = 256 * 1024
+const CONNECT_ERROR_CODES = new Set([
+  'ECONNREFUSED',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+  'EADDRNOTAVAIL',
+])
 
 /** Sends one HTTP request over a new connection. It never throws for network errors, server errors or invalid URLs. */
-export async function httpCall(call: HttpCall): Promise<HttpAnswer | HttpFailure> {
+export async function httpCall(call: HttpCall): Promise<HttpResponse | HttpFailure> {
   const url = URL.parse(call.url)
   if (url === null) return failed('unreachable', 'its address is not a URL', false)
   if (url.protocol !== 'https:' && url.protocol !== 'http:') {
@@ -59,10 +66,10 @@ export async function httpCall(call: HttpCall): Promise<HttpAnswer | HttpFailure
   }
   const loaded = call.tls === undefined || url.protocol === 'http:' ? undefined : loadPin(call.tls)
   if (loaded?.ok === false) return failed('tls', loaded.sentence, false)
-  const { body, timeoutMs, signal, mayLeave, maxAnswerBytes: maxBytes = MAX_ANSWER_BYTES } = call
+  const { body, timeoutMs, signal, mayLeave, maxAnswerBytes: maxBytes = MAX_RESPONSE_BYTES } = call
   const pin = loaded?.pin
   let tcp: Socket | undefined
-  const open = () => begin(call, url, pin, (socket) => (tcp = socket))
+  const open = () => createRequest(call, url, pin, (socket) => (tcp = socket))
   const onAbandon = () => tcp?.readyState === 'open' && tcp.resetAndDestroy()
   const end = await exchange(open, { body, timeoutMs, signal, mayLeave, maxBytes, pin, onAbandon })
   if (!end.ok) return failureOf(end, timeoutMs, maxBytes)
@@ -77,10 +84,10 @@ export async function httpCall(call: HttpCall): Promise<HttpAnswer | HttpFailure
   }
 }
 
-function begin(call: HttpCall, url: URL, pin: Pin | undefined, onTcp: (socket: Socket) => void): ClientRequest {
+function createRequest(call: HttpCall, url: URL, pin: Pin | undefined, onTcp: (socket: Socket) => void): ClientRequest {
   const options: RequestOptions & { rejectUnauthorized?: boolean; secureContext?: unknown } = {
     method: call.method ?? (call.body === undefined ? 'GET' : 'POST'),
-    ...(call.mayLeave === undefined ? { agent: false } : ownConnection(url, pin, onTcp)),
+    ...(call.mayLeave === undefined ? { agent: false } : resettableConnection(url, pin, onTcp)),
     headers: {
       ...(call.body === undefined ? {} : { 'content-length': Buffer.byteLength(call.body) }),
       ...call.headers,
@@ -93,7 +100,7 @@ function begin(call: HttpCall, url: URL, pin: Pin | undefined, onTcp: (socket: S
 /**
  * Creates the connection without an agent, because only a TCP socket can be reset and an agent hides the one under TLS.
  */
-function ownConnection(url: URL, pin: Pin | undefined, onTcp: (socket: Socket) => void): RequestOptions {
+function resettableConnection(url: URL, pin: Pin | undefined, onTcp: (socket: Socket) => void): RequestOptions {
   const host = url.hostname.replace(/^\[|\]$/g, '')
   const defaultPort = url.protocol === 'https:' ? 443 : 80
   const createConnection = () => {
@@ -106,9 +113,9 @@ function ownConnection(url: URL, pin: Pin | undefined, onTcp: (socket: Socket) =
   return { defaultPort, createConnection }
 }
 
-function failureOf({ cause, detail, sent }: Broken, timeoutMs: number, maxBytes: number): HttpFailure {
+function failureOf({ cause, detail, sent }: ExchangeError, timeoutMs: number, maxBytes: number): HttpFailure {
   if (cause === 'aborted') return failed('aborted', 'the call was cancelled', sent)
-  if (cause === 'timeout') return failed('timeout', `no complete response within ${spell(timeoutMs)}`, sent)
+  if (cause === 'timeout') return failed('timeout', `no complete response within ${durationText(timeoutMs)}`, sent)
   if (cause === 'late') return failed('timeout', 'the request could not be sent in time', false)
   if (cause === 'invalid') return failed('unreachable', `the request cannot be made (${detail})`, false)
   if (cause === 'untrusted') return failed('tls', detail, false)
@@ -117,7 +124,7 @@ function failureOf({ cause, detail, sent }: Broken, timeoutMs: number, maxBytes:
     return failed('tls', `the secure connection was refused (${detail})`, false)
   }
   if (detail.startsWith('HPE_')) return failed('malformed-answer', `the response is not valid HTTP (${detail})`, true)
-  const mayHaveArrived = (sent || cause === 'truncated') && !NOT_SENT.has(detail)
+  const mayHaveArrived = (sent || cause === 'truncated') && !CONNECT_ERROR_CODES.has(detail)
   return failed('unreachable', `the connection failed (${detail})`, mayHaveArrived)
 }
 
@@ -126,7 +133,7 @@ function failed(code: HttpFailure['code'], sentence: string, mayHaveArrived: boo
 }
 
 /** Longer `Retry-After` delays are assumed to be mistakes and are capped at this value. */
-const MAX_MS = 24 * 3_600_000
+const MAX_RETRY_AFTER_MS = 24 * 3_600_000
 
 /**
  * Parses a `Retry-After` header (seconds or a date, RFC 9110) into milliseconds. Returns undefined if it is invalid.
@@ -137,5 +144,5 @@ export function retryAfterMs(header: string | undefined, nowMs: number): number 
   // Some services send fractions of a second.
   const ms = /^\d+(?:\.\d+)?$/.test(text) ? Number(text) * 1000 : Date.parse(text) - nowMs
   if (Number.isNaN(ms)) return undefined
-  return Math.min(Math.max(0, Math.ceil(ms)), MAX_MS)
+  return Math.min(Math.max(0, Math.ceil(ms)), MAX_RETRY_AFTER_MS)
 }

@@ -21,7 +21,7 @@ export type ExchangeOptions = {
   readonly onAbandon?: () => void
 }
 
-export type Received = {
+export type ExchangeResponse = {
   readonly ok: true
   readonly incoming: IncomingMessage
   readonly text: string
@@ -30,7 +30,7 @@ export type Received = {
   readonly droppedBytes: number
 }
 
-export type Broken = {
+export type ExchangeError = {
   readonly ok: false
   /**
    * `invalid` means that the request is not valid HTTP, `late` that `mayLeave` refused, and `truncated` that the body
@@ -49,14 +49,17 @@ export type Broken = {
  * Sends the request that `open` creates and reads the whole response. It never follows a redirect and never rejects.
  * The caller chooses the connection (TLS, agent or Unix socket) and writes the error messages.
  */
-export function exchange(open: () => ClientRequest, options: ExchangeOptions): Promise<Received | Broken> {
+export function exchange(
+  open: () => ClientRequest,
+  options: ExchangeOptions,
+): Promise<ExchangeResponse | ExchangeError> {
   const { signal, timeoutMs, pin, mayLeave, maxBytes, keepBytes = Number.POSITIVE_INFINITY } = options
-  const { promise, resolve } = Promise.withResolvers<Received | Broken>()
+  const { promise, resolve } = Promise.withResolvers<ExchangeResponse | ExchangeError>()
   let outgoing: ClientRequest | undefined
   let sent = false
   let finished = false
   let wireBytes = 0
-  const finish = (end: Received | Broken) => {
+  const finish = (end: ExchangeResponse | ExchangeError) => {
     finished = true
     clearTimeout(timer)
     signal?.removeEventListener('abort', abort)
@@ -69,7 +72,7 @@ export function exchange(open: () => ClientRequest, options: ExchangeOptions): P
     })
     resolve(end)
   }
-  const fail = (cause: Broken['cause'], detail = '', stale = false) =>
+  const fail = (cause: ExchangeError['cause'], detail = '', stale = false) =>
     finish({ ok: false, cause, detail, sent, stale, wireBytes })
   const abort = () => fail('aborted')
   const timer = timeoutMs === undefined ? undefined : setTimeout(() => fail('timeout'), timeoutMs)

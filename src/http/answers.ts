@@ -6,7 +6,7 @@ import type { RouteName } from '../api/routes.ts'
 import type { Result } from '../core/result.ts'
 
 /** Returns the JSON response of a route, with renamed fields under both their current and former names. */
-export function routeAnswer(
+export function routeResponse(
   context: Context,
   route: RouteName,
   value: object,
@@ -15,7 +15,7 @@ export function routeAnswer(
   return context.json(withBothNames(route, value), status)
 }
 
-export function errorAnswer(context: Context, code: ApiErrorCode, sentence: string): Response {
+export function errorResponse(context: Context, code: ApiErrorCode, sentence: string): Response {
   const body: ApiError = { error: { code, sentence } }
   return context.json(body, API_ERRORS[code][0])
 }
@@ -45,12 +45,12 @@ export async function bodyOf<T>(context: Context, schema: z.ZodType<T>): Promise
 
 /** Returns the message for an oversized body, with its size (if known) and the limit. */
 export function bodyTooLarge(bytes: number | undefined, maxBytes: number): string {
-  const max = grouped(maxBytes)
+  const max = formatThousands(maxBytes)
   if (bytes === undefined) return `The body of the request is larger than ${max} bytes`
-  return `The body of the request has ${grouped(bytes)} bytes, but the limit is ${max}`
+  return `The body of the request has ${formatThousands(bytes)} bytes, but the limit is ${max}`
 }
 
 /** Formats a number with thousands separators, such as `4,194,304`. */
-export function grouped(count: number): string {
+export function formatThousands(count: number): string {
   return count.toLocaleString('en')
 }

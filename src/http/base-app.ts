@@ -1,6 +1,6 @@
 import { type Context, Hono } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
-import { bodyTooLarge, errorAnswer } from './answers.ts'
+import { bodyTooLarge, errorResponse } from './answers.ts'
 
 /**
  * Returns an app without routes that has the common headers and error handling. `onFault` receives each error that
@@ -17,10 +17,10 @@ export function baseApp(onFault?: (error: unknown) => void): Hono {
   app.onError((error, context: Context) => {
     // A client that disconnects in the middle of a body is not an internal error.
     if (error !== context.env?.incoming?.errored) onFault?.(error)
-    return errorAnswer(context, 'internal', 'Internal error; the watchdog’s log has the details.')
+    return errorResponse(context, 'internal', 'Internal error; the watchdog’s log has the details.')
   })
   app.notFound((context) =>
-    errorAnswer(context, 'not-found', `There is nothing at ${context.req.method} ${context.req.path} here.`),
+    errorResponse(context, 'not-found', `There is nothing at ${context.req.method} ${context.req.path} here.`),
   )
   return app
 }
@@ -31,7 +31,7 @@ export const limitBody = bodyLimit({
   maxSize: MAX_BODY_BYTES,
   onError: (context) => {
     const bytes = Number(context.req.header('content-length'))
-    return errorAnswer(context, 'too-large', `${bodyTooLarge(bytes || undefined, MAX_BODY_BYTES)}.`)
+    return errorResponse(context, 'too-large', `${bodyTooLarge(bytes || undefined, MAX_BODY_BYTES)}.`)
   },
 })
 

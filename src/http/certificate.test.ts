@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { Caller, PASSWORD } from '../../test/faces/caller.ts'
-import { type Serving, serving, until } from '../../test/faces/serving.ts'
+import { startTestServer, type TestServer, until } from '../../test/faces/serving.ts'
 import { selfSigned } from '../../test/sockets/certificate.ts'
 import { addUser } from '../app/access/manage.ts'
 import { CERTIFICATE_CHECK_MS } from './certificate.ts'
@@ -15,13 +15,13 @@ import { serveHttp } from './serve.ts'
 const directory = mkdtempSync(join(tmpdir(), 'watchdog-tls-'))
 const tls = { certificateFile: join(directory, 'cert.pem'), keyFile: join(directory, 'key.pem') }
 const [first, second] = [selfSigned('first'), selfSigned('second')]
-let served: Serving
+let served: TestServer
 
 beforeEach(async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
   writeFileSync(tls.certificateFile, first.cert)
   writeFileSync(tls.keyFile, first.key)
-  served = await serving(undefined, undefined, { tls })
+  served = await startTestServer(undefined, undefined, { tls })
 })
 afterEach(async () => {
   await served.close()

@@ -8,8 +8,8 @@ import { type CodedFailure, failure, type Result } from '../core/result.ts'
 export type TlsFiles = { readonly certificateFile: string; readonly keyFile: string }
 export type CreateServer = (options: ServerOptions, listener: RequestListener) => Server
 
-type Pair = { readonly cert: string; readonly key: string }
-type Unusable = CodedFailure<'certificate-unusable'>
+type KeyPair = { readonly cert: string; readonly key: string }
+type CertificateFailure = CodedFailure<'certificate-unusable'>
 type Notify = ((sentence: string) => void) | undefined
 
 /** The files are polled, because certbot and Kubernetes swap symlinks, which a file watch does not detect. */
@@ -19,20 +19,20 @@ const HANDSHAKE_TIMEOUT_MS = 10_000
 /**
  * Returns a factory for an HTTPS server that reloads its certificate files, or the reason why the files are unusable.
  */
-export async function httpsFrom(
+export async function httpsServerFactory(
   files: TlsFiles,
   onNotice: Notify,
-): Promise<Result<{ create: CreateServer }, Unusable>> {
+): Promise<Result<{ create: CreateServer }, CertificateFailure>> {
   const read = await readPair(files)
   if (!read.ok) return read
   const create: CreateServer = (options, listener) => {
     const server = createServer({ ...options, ...read.pair, handshakeTimeout: HANDSHAKE_TIMEOUT_MS }, listener)
-    return server.once('listening', () => follow(server, files, read.pair, onNotice))
+    return server.once('listening', () => watchCertificate(server, files, read.pair, onNotice))
   }
   return { ok: true, create }
 }
 
-function follow(server: HttpsServer, files: TlsFiles, first: Pair, onNotice: Notify): void {
+function watchCertificate(server: HttpsServer, files: TlsFiles, first: KeyPair, onNotice: Notify): void {
   let inUse = first
   let reported: string | undefined
   let isReading = false
@@ -55,8 +55,8 @@ function follow(server: HttpsServer, files: TlsFiles, first: Pair, onNotice: Not
 /** Reads and validates the certificate and its key. Returns `known` itself if the files have not changed. */
 async function readPair(
   { certificateFile, keyFile }: TlsFiles,
-  known?: Pair,
-): Promise<Result<{ pair: Pair }, Unusable>> {
+  known?: KeyPair,
+): Promise<Result<{ pair: KeyPair }, CertificateFailure>> {
   const unusable = (why: string) => failure('certificate-unusable', `http.tls cannot be used: ${why}.`)
   try {
     const pair = { cert: await readFile(certificateFile, 'utf8'), key: await readFile(keyFile, 'utf8') }

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { FakeAlerting, fakeGate, HOOK_TOKEN } from '../../test/faces/fake-alerting.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { RawConnection } from '../../test/faces/raw-http.ts'
-import { call, type Serving, serving, until } from '../../test/faces/serving.ts'
+import { call, startTestServer, type TestServer, until } from '../../test/faces/serving.ts'
 import { Connections, MAX_CONNECTIONS } from './connections.ts'
 
 /** A fake server whose connections, requests and responses are driven by the test. */
@@ -92,7 +92,7 @@ describe('when many connections are open', () => {
 
 describe('a thousand idle connections', () => {
   const connections: RawConnection[] = []
-  let served: Serving
+  let served: TestServer
   afterEach(async () => {
     for (const each of connections.splice(0)) each.end()
     await served.close()
@@ -101,7 +101,7 @@ describe('a thousand idle connections', () => {
   it('a thousand idle connections are logged, and block neither health checks, hooks nor the control socket', async () => {
     const daemon = new FakeDaemon()
     daemon.alerting = new FakeAlerting()
-    served = await serving(daemon, () => fakeGate())
+    served = await startTestServer(daemon, () => fakeGate())
     for (let count = 0; count < 1_000; count += 1) connections.push(new RawConnection(served.url))
     await Promise.all(connections.map(({ socket }) => new Promise((resolve) => socket.once('connect', resolve))))
     expect((await fetch(`${served.url}/healthz`)).status).toBe(200)
@@ -119,7 +119,7 @@ describe('a malformed request', () => {
     [`GET / HTTP/1.1\r\nx: ${'x'.repeat(20_000)}\r\n\r\n`, '431', '16 KiB'],
     ['hello\r\n\r\n', '400', 'HTTP/1.1'],
   ])('a malformed request gets a response that explains the problem', async (text, status, words) => {
-    const served = await serving()
+    const served = await startTestServer()
     const connection = new RawConnection(served.url)
     connection.send(text)
     await connection.closed

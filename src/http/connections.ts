@@ -7,14 +7,14 @@ import type { ApiError } from '../api/errors.ts'
  * file descriptors for the probe loop. Idle connections are already closed at the soft limit below.
  */
 export const MAX_CONNECTIONS = 512
-const COMFORTABLE = 256
+const SOFT_CONNECTION_LIMIT = 256
 /** A new connection gets this long to send its first request before it can be closed as idle. */
-const FIRST_WORD_MS = 1_000
+const FIRST_REQUEST_GRACE_MS = 1_000
 /**
  * A request that takes longer than this is assumed to be stalled: its body is not arriving, or its response is not
  * being read.
  */
-const CALL_MS = 10_000
+const STALLED_REQUEST_MS = 10_000
 const REPORT_MS = 60_000
 
 export type ConnectionRules = {
@@ -41,20 +41,20 @@ export class Connections {
   readonly #busy = { reads: new Map<Socket, number>(), brings: new Map<Socket, number>() }
   /** All open connections, with the responses in flight on each. */
   readonly #open = new Map<Socket, Set<ServerResponse>>()
-  #turnedOut = 0
+  #evictedCount = 0
   #reportedMs = Number.NEGATIVE_INFINITY
 
   constructor(server: Server, rules: ConnectionRules) {
     this.#rules = rules
     this.#nowMs = rules.nowMs ?? (() => performance.now())
-    server.on('connection', (socket) => this.#come(socket))
-    server.on('secureConnection', (socket: Socket) => this.#secured(socket))
-    server.on('request', (incoming, outgoing) => this.#ask(incoming, outgoing))
-    server.on('error', (error: NodeJS.ErrnoException) => this.#fail(error))
+    server.on('connection', (socket) => this.#onConnection(socket))
+    server.on('secureConnection', (socket: Socket) => this.#onSecureConnection(socket))
+    server.on('request', (incoming, outgoing) => this.#onRequest(incoming, outgoing))
+    server.on('error', (error: NodeJS.ErrnoException) => this.#onError(error))
   }
 
   /** Reports whether an error response can be written to the socket without corrupting one that has already started. */
-  mayBeAnswered(socket: Socket): boolean {
+  canSendError(socket: Socket): boolean {
     const answers = this.#open.get(socket)
     return answers !== undefined && [...answers].every(({ headersSent }) => !headersSent)
   }
@@ -65,18 +65,18 @@ export class Connections {
   }
 
   /** After a TLS handshake, requests arrive on a new socket, which replaces the underlying TCP socket. */
-  #secured(socket: Socket): void {
+  #onSecureConnection(socket: Socket): void {
     const ends = ['remotePort', 'remoteAddress', 'localAddress'] as const
     const below = [...this.#idle.keys()].find((each) => ends.every((end) => each[end] === socket[end]))
     if (below !== undefined) this.#forget(below)
-    this.#come(socket)
+    this.#onConnection(socket)
   }
 
-  #come(socket: Socket): void {
+  #onConnection(socket: Socket): void {
     const nowMs = this.#nowMs()
-    while (this.#open.size >= COMFORTABLE && this.#letGo(this.#idle, nowMs - FIRST_WORD_MS)) {}
+    while (this.#open.size >= SOFT_CONNECTION_LIMIT && this.#evictOldest(this.#idle, nowMs - FIRST_REQUEST_GRACE_MS)) {}
     if (this.#open.size >= MAX_CONNECTIONS && !this.#makeRoom(nowMs)) {
-      this.#turnOut(socket)
+      this.#evict(socket)
     } else {
       this.#open.set(socket, new Set())
       this.#idle.set(socket, nowMs)
@@ -85,7 +85,7 @@ export class Connections {
     this.#report(nowMs)
   }
 
-  #ask(incoming: IncomingMessage, outgoing: ServerResponse): void {
+  #onRequest(incoming: IncomingMessage, outgoing: ServerResponse): void {
     const { socket } = incoming
     const answers = this.#open.get(socket)
     if (answers === undefined) return
@@ -104,15 +104,19 @@ export class Connections {
 
   #makeRoom(nowMs: number): boolean {
     const { reads, brings } = this.#busy
-    return this.#letGo(this.#idle, nowMs) || this.#letGo(reads, nowMs - CALL_MS) || this.#letGo(brings, nowMs - CALL_MS)
+    return (
+      this.#evictOldest(this.#idle, nowMs) ||
+      this.#evictOldest(reads, nowMs - STALLED_REQUEST_MS) ||
+      this.#evictOldest(brings, nowMs - STALLED_REQUEST_MS)
+    )
   }
 
   /** Closes the oldest connection in `from` if it has been waiting since `sinceMs` or earlier. */
-  #letGo(from: ReadonlyMap<Socket, number>, sinceMs: number): boolean {
+  #evictOldest(from: ReadonlyMap<Socket, number>, sinceMs: number): boolean {
     const [longest] = from
     if (longest === undefined || longest[1] > sinceMs) return false
     this.#forget(longest[0])
-    this.#turnOut(longest[0])
+    this.#evict(longest[0])
     return true
   }
 
@@ -123,32 +127,32 @@ export class Connections {
     this.#busy.brings.delete(socket)
   }
 
-  #turnOut(socket: Socket): void {
-    this.#turnedOut += 1
+  #evict(socket: Socket): void {
+    this.#evictedCount += 1
     socket.destroy()
   }
 
   #report(nowMs: number): void {
-    if (this.#turnedOut === 0 || nowMs - this.#reportedMs < REPORT_MS) return
-    const [from, held] = this.#holdsMost()
+    if (this.#evictedCount === 0 || nowMs - this.#reportedMs < REPORT_MS) return
+    const [from, held] = this.#busiestClient()
     this.#rules.onNotice?.(
       `${this.#open.size} connections are open at once, ${held} of them from ${from}; the limit is ${MAX_CONNECTIONS}. ` +
-        `The longest idle ones are closed to make room (${this.#turnedOut} since the last warning). ` +
+        `The longest idle ones are closed to make room (${this.#evictedCount} since the last warning). ` +
         'A client at that address is probably not closing its connections.',
     )
     this.#reportedMs = nowMs
-    this.#turnedOut = 0
+    this.#evictedCount = 0
   }
 
   /** Logs errors from accepting connections. Errors from listening are returned to the code that started the server. */
-  #fail({ syscall, code, message }: NodeJS.ErrnoException): void {
+  #onError({ syscall, code, message }: NodeJS.ErrnoException): void {
     const nowMs = this.#nowMs()
     if (syscall !== 'accept' || nowMs - this.#reportedMs < REPORT_MS) return
     this.#reportedMs = nowMs
     this.#rules.onNotice?.(`New connections cannot be accepted (${code ?? message}), with ${this.#open.size} open.`)
   }
 
-  #holdsMost(): readonly [string, number] {
+  #busiestClient(): readonly [string, number] {
     const held = new Map<string, number>()
     for (const { remoteAddress = 'local programs' } of this.#open.keys()) {
       held.set(remoteAddress, (held.get(remoteAddress) ?? 0) + 1)
@@ -160,14 +164,14 @@ export class Connections {
 const KIBIBYTE = 1024
 
 /** The status line and message for a request that never reached the app, keyed by Node's error code. */
-const ANSWERS: Readonly<Record<string, readonly [string, string]>> = {
+const CLIENT_ERRORS: Readonly<Record<string, readonly [string, string]>> = {
   HPE_HEADER_OVERFLOW: [
     '431 Request Header Fields Too Large',
     `The address and the headers of the request are larger than ${maxHeaderSize / KIBIBYTE} KiB together.`,
   ],
   ERR_HTTP_REQUEST_TIMEOUT: ['408 Request Timeout', 'The request did not arrive completely in time.'],
 }
-const OTHER = ['400 Bad Request', 'This is not an HTTP/1.1 request.'] as const
+const DEFAULT_CLIENT_ERROR = ['400 Bad Request', 'This is not an HTTP/1.1 request.'] as const
 
 /**
  * Responds to malformed requests with an explanation. Node would send a bare status that does not say what was too
@@ -177,8 +181,8 @@ export function answerClientErrors(server: Server, connections: Connections): vo
   server.on('clientError', (error: NodeJS.ErrnoException, stream) => {
     const socket = stream as Socket
     // A client that sent nothing gets no response, and an error cannot be sent in the middle of another response.
-    if (!socket.writable || socket.bytesRead === 0 || !connections.mayBeAnswered(socket)) return socket.destroy()
-    const [status, sentence] = ANSWERS[error.code ?? ''] ?? OTHER
+    if (!socket.writable || socket.bytesRead === 0 || !connections.canSendError(socket)) return socket.destroy()
+    const [status, sentence] = CLIENT_ERRORS[error.code ?? ''] ?? DEFAULT_CLIENT_ERROR
     const body = JSON.stringify({ error: { code: 'bad-request', sentence } } satisfies ApiError)
     const head = [
       `HTTP/1.1 ${status}`,

@@ -7,14 +7,14 @@ import { join } from 'node:path'
 import { Hono } from 'hono'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
-import { call, type Serving, serving } from '../../test/faces/serving.ts'
+import { call, startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { apiError } from '../api/errors.ts'
 import { closeServer, listenSocket, MAX_SOCKET_PATH_BYTES } from './listen.ts'
 import { serveHttp } from './serve.ts'
 
-let served: Serving
+let served: TestServer
 beforeEach(async () => {
-  served = await serving()
+  served = await startTestServer()
 })
 afterEach(() => served.close())
 

@@ -1,12 +1,12 @@
 import { type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { call, type Serving, serving, until } from '../../test/faces/serving.ts'
+import { call, startTestServer, type TestServer, until } from '../../test/faces/serving.ts'
 import { event } from '../api/events.ts'
 
-let served: Serving
+let served: TestServer
 const open: ClientRequest[] = []
 beforeEach(async () => {
-  served = await serving()
+  served = await startTestServer()
 })
 afterEach(async () => {
   for (const each of open.splice(0)) each.destroy()

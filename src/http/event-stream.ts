@@ -6,7 +6,7 @@ import { withBothNames } from '../api/former-names.ts'
 import { ROUTES } from '../api/routes.ts'
 import type { Event } from '../core/state/types.ts'
 import type { Daemon, StoredEvent } from '../ports/daemon.ts'
-import { errorAnswer, parse } from './answers.ts'
+import { errorResponse, parse } from './answers.ts'
 import { baseApp } from './base-app.ts'
 import { eventFrame, streamEvents } from './server-sent-events.ts'
 import { eventOf } from './views/events.ts'
@@ -25,11 +25,11 @@ export function eventStreamApp(daemon: Daemon, closing: AbortSignal, onFault?: (
   })
   return baseApp(onFault).get(ROUTES.stream.path, (context) => {
     const query = parse(streamQuery, context.req.query())
-    if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
-    if (closing.aborted) return errorAnswer(context, 'unavailable', 'The watchdog is stopping.')
+    if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
+    if (closing.aborted) return errorResponse(context, 'unavailable', 'The watchdog is stopping.')
     if (open.size >= MAX_STREAMS) {
       const sentence = `${MAX_STREAMS} event streams are open, which is the limit. Close one and try again.`
-      return errorAnswer(context, 'too-many-streams', sentence)
+      return errorResponse(context, 'too-many-streams', sentence)
     }
     return streamEvents(context, (out) => {
       const tail = new EventTail(daemon, query.value.after)
@@ -66,22 +66,22 @@ function matches(next: Event, query: Query): boolean {
   )
 }
 
-type Tailed = Event & { readonly id?: number }
+type StreamedEvent = Event & { readonly id?: number }
 
-const PAGE = 500
+const PAGE_SIZE = 500
 /** The maximum number of events buffered for a slow client. Further events are read from the history. */
 const MAX_WAITING = 1000
-const REMEMBERED = 2000
+const MAX_SEEN_KEYS = 2000
 
 /**
  * Yields new events, or those after a given ID, in order and once each. A reported event only triggers a read of the
  * history, which has the IDs. If the history lacks it because the store cannot be written, the reported event itself is
  * yielded.
  */
-class EventTail implements AsyncIterable<Tailed> {
+class EventTail implements AsyncIterable<StreamedEvent> {
   readonly #daemon: Daemon
   readonly #unsubscribe: () => void
-  readonly #given = new Set<string>()
+  readonly #seenKeys = new Set<string>()
   #afterId: number | undefined
   #waiting: Event[] = []
   #wake: (() => void) | undefined
@@ -102,7 +102,7 @@ class EventTail implements AsyncIterable<Tailed> {
     this.#wake?.()
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<Tailed> {
+  async *[Symbol.asyncIterator](): AsyncGenerator<StreamedEvent> {
     if (this.#afterId === undefined) this.#afterId = await this.#newestId()
     else yield* this.#stored()
     while (!this.#closed) {
@@ -123,12 +123,12 @@ class EventTail implements AsyncIterable<Tailed> {
 
   async *#stored(): AsyncGenerator<StoredEvent> {
     while (!this.#closed) {
-      const page = await this.#read({ afterId: this.#afterId, limit: PAGE })
+      const page = await this.#read({ afterId: this.#afterId, limit: PAGE_SIZE })
       for (const event of page) {
         this.#afterId = Math.max(this.#afterId ?? 0, event.id)
         if (this.#isNew(event)) yield event
       }
-      if (page.length < PAGE) return
+      if (page.length < PAGE_SIZE) return
     }
   }
 
@@ -148,9 +148,9 @@ class EventTail implements AsyncIterable<Tailed> {
 
   #isNew(event: Event): boolean {
     const key = keyOf(event)
-    if (this.#given.has(key)) return false
-    this.#given.add(key)
-    if (this.#given.size > REMEMBERED) this.#given.delete(this.#given.values().next().value as string)
+    if (this.#seenKeys.has(key)) return false
+    this.#seenKeys.add(key)
+    if (this.#seenKeys.size > MAX_SEEN_KEYS) this.#seenKeys.delete(this.#seenKeys.values().next().value as string)
     return true
   }
 }

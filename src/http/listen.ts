@@ -26,7 +26,7 @@ const HEADERS_TIMEOUT_MS = 10_000
 const REQUEST_TIMEOUT_MS = 30_000
 const KEEP_ALIVE_MS = 10_000
 /** How often Node checks connections for timeouts. Its default of 30 s would let slow clients stay that much longer. */
-const TIMEOUTS_CHECKED_MS = 1_000
+const TIMEOUT_CHECK_INTERVAL_MS = 1_000
 const CLOSE_GRACE_MS = 1_000
 const SWEEP_MS = 20
 
@@ -42,7 +42,7 @@ function serverOf(
   create: CreateServer = createServer,
 ): Server {
   const before = (_: unknown, rest: RequestListener): Server =>
-    create({ connectionsCheckingInterval: TIMEOUTS_CHECKED_MS }, (incoming, outgoing) => {
+    create({ connectionsCheckingInterval: TIMEOUT_CHECK_INTERVAL_MS }, (incoming, outgoing) => {
       if (!first(incoming, outgoing)) rest(incoming, outgoing)
     })
   const server = createAdaptorServer({ fetch: app.fetch, createServer: before as typeof createServer }) as Server
@@ -102,7 +102,7 @@ export type TcpOptions = {
 
 /** Serves the app on a TCP port. */
 export async function listenTcp(app: Hono, { port, host, tls, rules, first }: TcpOptions): Promise<Listening> {
-  const https = tls && (await (await import('./certificate.ts')).httpsFrom(tls, rules.onNotice))
+  const https = tls && (await (await import('./certificate.ts')).httpsServerFactory(tls, rules.onNotice))
   if (https?.ok === false) return https
   const server = serverOf(app, rules, first, https?.create)
   const error = await listening(server, () => server.listen({ port, host, exclusive: true }))
@@ -136,7 +136,7 @@ export async function listenTcp(app: Hono, { port, host, tls, rules, first }: Tc
 /** The longest path that fits into `sun_path` of unix(7), leaving room for the terminating zero. */
 export const MAX_SOCKET_PATH_BYTES = 107
 const SOCKET_MODE = 0o660
-const KNOCK_MS = 1_000
+const SOCKET_PROBE_TIMEOUT_MS = 1_000
 
 /**
  * Serves the app on a Unix socket with mode 0660. A stale socket file left by a dead process is replaced. Anything else
@@ -151,17 +151,17 @@ export async function listenSocket(app: Hono, path: string, onNotice?: (sentence
         `choose a shorter state directory than ${path.replace(/\/[^/]*$/, '')}.`,
     )
   }
-  const inTheWay = await clear(path)
+  const inTheWay = await removeStaleSocket(path)
   if (inTheWay !== undefined) return inTheWay
   // Orders and event streams may take any amount of time.
   const server = serverOf(app, { onNotice, kindOf: () => 'takes-its-time' })
   const error = await listening(server, () => bind(server, path))
-  if (error !== undefined) return failed(path, error)
+  if (error !== undefined) return socketFailure(path, error)
   try {
     chmodSync(path, SOCKET_MODE)
   } catch (cause) {
     server.close()
-    return failed(path, cause as NodeJS.ErrnoException)
+    return socketFailure(path, cause as NodeJS.ErrnoException)
   }
   return { ok: true, server }
 }
@@ -181,7 +181,7 @@ function bind(server: Server, path: string): void {
   }
 }
 
-async function clear(path: string): Promise<Listening | undefined> {
+async function removeStaleSocket(path: string): Promise<Listening | undefined> {
   const stat = lstatSync(path, { throwIfNoEntry: false })
   if (stat === undefined) return undefined
   if (!stat.isSocket()) {
@@ -190,7 +190,7 @@ async function clear(path: string): Promise<Listening | undefined> {
       `${path} exists and is not a socket. Move it away, because the control socket needs this path.`,
     )
   }
-  const knock = await knockOn(path)
+  const knock = await probeSocket(path)
   if (knock === 'ENOENT') return undefined
   if (knock !== 'ECONNREFUSED') {
     const why = knock === undefined ? 'another process is listening on it' : `it could not be checked (${knock})`
@@ -202,7 +202,7 @@ async function clear(path: string): Promise<Listening | undefined> {
   try {
     unlinkSync(path)
   } catch (error) {
-    return failed(path, error as NodeJS.ErrnoException)
+    return socketFailure(path, error as NodeJS.ErrnoException)
   }
   return undefined
 }
@@ -210,20 +210,20 @@ async function clear(path: string): Promise<Listening | undefined> {
 /**
  * Tries to connect to a socket and returns the error code, or undefined if it is in use. A timeout counts as in use.
  */
-function knockOn(path: string): Promise<string | undefined> {
+function probeSocket(path: string): Promise<string | undefined> {
   return new Promise((resolve) => {
     const socket = connect(path)
     const done = (code: string | undefined) => {
       socket.destroy()
       resolve(code)
     }
-    socket.setTimeout(KNOCK_MS, () => done(undefined))
+    socket.setTimeout(SOCKET_PROBE_TIMEOUT_MS, () => done(undefined))
     socket.once('connect', () => done(undefined))
     socket.once('error', (error: NodeJS.ErrnoException) => done(error.code ?? 'UNKNOWN'))
   })
 }
 
-function failed(path: string, error: NodeJS.ErrnoException): Listening {
+function socketFailure(path: string, error: NodeJS.ErrnoException): Listening {
   if (error.code === 'EADDRINUSE') {
     return failure('socket-in-use', `The control socket ${path} is taken: another process has just created it.`)
   }

@@ -11,7 +11,7 @@ const PIECE_LENGTH = 16_384
  */
 export class MetricText {
   readonly #pieces: Buffer[] = []
-  #open = ''
+  #pending = ''
 
   /** Writes the header of a metric family. Call it once, before the samples. A family without samples is valid. */
   family(name: string, type: 'gauge' | 'counter', help: string): void {
@@ -25,23 +25,23 @@ export class MetricText {
 
   /** Appends text that consists of complete lines. */
   lines(ready: string): void {
-    this.#open += ready
-    if (this.#open.length >= PIECE_LENGTH) this.#putAway()
+    this.#pending += ready
+    if (this.#pending.length >= PIECE_LENGTH) this.#flush()
   }
 
   append(other: MetricText): void {
-    this.#putAway()
+    this.#flush()
     this.#pieces.push(...other.#pieces)
-    this.#open = other.#open
+    this.#pending = other.#pending
   }
 
-  #putAway(): void {
-    this.#pieces.push(Buffer.from(this.#open))
-    this.#open = ''
+  #flush(): void {
+    this.#pieces.push(Buffer.from(this.#pending))
+    this.#pending = ''
   }
 
   toString(): string {
-    return Buffer.concat([...this.#pieces, Buffer.from(this.#open)]).toString()
+    return Buffer.concat([...this.#pieces, Buffer.from(this.#pending)]).toString()
   }
 }
 

@@ -3,9 +3,9 @@ import { Validator } from '@seriousme/openapi-schema-validator'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { troubled } from '../../test/faces/alert-situation.ts'
-import { call, type Serving, serving } from '../../test/faces/serving.ts'
-import { cycling } from '../../test/faces/situation.ts'
+import { alertingWithProblems } from '../../test/faces/alert-situation.ts'
+import { call, startTestServer, type TestServer } from '../../test/faces/serving.ts'
+import { powerCyclingState } from '../../test/faces/situation.ts'
 import { FORMER_FIELDS } from '../api/former-names.ts'
 import { HOOKS } from '../api/hooks.ts'
 import { openApiDocument } from '../api/openapi.ts'
@@ -15,9 +15,9 @@ import { socketApp } from './apps.ts'
 import { baseApp } from './base-app.ts'
 import { createMetrics } from './metrics/metrics.ts'
 
-let served: Serving
+let served: TestServer
 beforeEach(async () => {
-  served = await serving()
+  served = await startTestServer()
 })
 afterEach(() => served.close())
 
@@ -61,8 +61,8 @@ test('the document lists exactly the routes that the socket, the port and the ho
 })
 
 test('real responses, with their former names, match the schemas of the document', async () => {
-  served.daemon.current = cycling()
-  served.daemon.alerting = troubled()
+  served.daemon.current = powerCyclingState()
+  served.daemon.alerting = alertingWithProblems()
   served.daemon.report('host-up', 'pve1 is up.')
   const reads = ['status', 'hosts/{host}', 'events', 'outlets', 'alerts', 'alerts/{id}', 'alerting', 'deliveries']
   for (const path of ['/healthz', ...reads.map((name) => `/api/v1/${name}`)]) {

@@ -1,16 +1,16 @@
 import { connect } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { type Serving, serving } from '../../test/faces/serving.ts'
-import { cycling } from '../../test/faces/situation.ts'
+import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
+import { powerCyclingState } from '../../test/faces/situation.ts'
 import { apiError } from '../api/errors.ts'
 import { events } from '../api/events.ts'
 import { withBothNames } from '../api/former-names.ts'
 import { outlets } from '../api/power.ts'
 import { health, hostReport, status } from '../api/status.ts'
 
-let served: Serving
+let served: TestServer
 beforeAll(async () => {
-  served = await serving()
+  served = await startTestServer()
 })
 afterAll(() => served.close())
 
@@ -18,7 +18,7 @@ const get = (path: string, init?: RequestInit) => fetch(`${served.url}${path}`, 
 
 describe('the read-only API', () => {
   it('read-only responses match their schemas and have no extra fields', async () => {
-    served.daemon.current = cycling()
+    served.daemon.current = powerCyclingState()
     served.daemon.report('host-down', 'pve2 is dead by all its probes.', { host: 'pve2', guards: ['storm'] })
     const cases = [
       ['/api/v1/status', status, 'status'],

@@ -2,7 +2,7 @@ import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { Access } from '../ports/access.ts'
-import type { HookGate } from '../ports/alerting.ts'
+import type { WebhookAuth } from '../ports/alerting.ts'
 import type { Daemon } from '../ports/daemon.ts'
 import { socketApp, tcpApp } from './apps.ts'
 import type { TlsFiles } from './certificate.ts'
@@ -27,29 +27,29 @@ export type HttpOptions = {
    * Returns the gate that authorizes hook requests on the port. It is called for each request. Without it, all hooks
    * are disabled.
    */
-  readonly hooks?: () => HookGate
+  readonly hooks?: () => WebhookAuth
   /** Called with each internal error that became a 500. */
   readonly onFault?: (error: unknown) => void
   /** Called with a log message when a client is rejected or prevents others from being served. */
   readonly onNotice?: (sentence: string) => void
 }
 
-export type Side<Value> = Result<Value, CodedFailure<ListenFailureCode>>
+export type ListenResult<Value> = Result<Value, CodedFailure<ListenFailureCode>>
 
 export type Http = {
   /**
    * The socket and the port fail independently, because a port in use must not stop the watchdog from monitoring or
    * taking orders.
    */
-  readonly socket: Side<{ readonly path: string }>
-  tcp(): Side<{ readonly port: number }>
+  readonly socket: ListenResult<{ readonly path: string }>
+  tcp(): ListenResult<{ readonly port: number }>
   /** Tries again to listen on the port if that failed before, and returns the new result of `tcp`. */
-  retryTcp(): Promise<Side<{ readonly port: number }>>
+  retryTcp(): Promise<ListenResult<{ readonly port: number }>>
   /** Shuts down gracefully: it ends event streams, finishes in-flight responses and removes the socket file. */
   close(): Promise<void>
 }
 
-const CLOSED: HookGate = { maxBodyBytes: 0 }
+const CLOSED: WebhookAuth = { maxBodyBytes: 0 }
 
 export async function serveHttp(options: HttpOptions): Promise<Http> {
   const { daemon, socketPath, port, host, tls, access, onFault, onNotice } = options
@@ -61,7 +61,7 @@ export async function serveHttp(options: HttpOptions): Promise<Http> {
   const servers: Server[] = []
 
   const kindOf: ConnectionRules['kindOf'] = (incoming) => (isForHooks(incoming) ? 'brings' : 'reads')
-  const tryTcp = async (): Promise<Side<{ readonly port: number }>> => {
+  const tryTcp = async (): Promise<ListenResult<{ readonly port: number }>> => {
     const tcp = await listenTcp(onPort, { port, host, tls, rules: { onNotice, kindOf }, first: hooks })
     if (!tcp.ok) return tcp
     servers.push(tcp.server)

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { run } from '../../test/faces/command-line.ts'
 import { folderWith, StrictRegistry } from '../../test/images/strict-registry.ts'
-import { NOTHING_KNOWN, newsOf } from '../core/images/news.ts'
+import { EMPTY_IMAGE_MEMORY, newsOf } from '../core/images/news.ts'
 import { checkImages } from './check.ts'
 import { findImages } from './files/find.ts'
 import { updatesOf } from './reference.ts'
@@ -125,7 +125,7 @@ test('an image whose updates are unknown does not look up to date, and a version
     'exists:2.0',
   ])
   expect(out).toContain('Updates are unknown for 2.')
-  expect(newsOf(report, newsOf(report, NOTHING_KNOWN).memory).news).toMatchObject([
+  expect(newsOf(report, newsOf(report, EMPTY_IMAGE_MEMORY).memory).news).toMatchObject([
     { code: 'image-check-incomplete', sentence: expect.stringContaining('app:1.0-old') },
   ])
 })

@@ -1,10 +1,18 @@
 import type { CheckedImage, ImageReport, Remark } from '../core/images/types.ts'
-import { findImages, type Source } from './files/find.ts'
-import { fullName, isVersion, parseReference, type Reference, registryName, split, updatesOf } from './reference.ts'
+import { findImages, type ImageSource } from './files/find.ts'
+import {
+  fullName,
+  isVersion,
+  parseReference,
+  type Reference,
+  registryName,
+  splitReference,
+  updatesOf,
+} from './reference.ts'
 import { Registry, type RegistryAccess } from './registry.ts'
 
 export type CheckRequest = {
-  readonly sources: readonly Source[]
+  readonly sources: readonly ImageSource[]
   /** The registry settings. If several entries name the same registry, later fields override earlier ones. */
   readonly registries: readonly RegistryAccess[]
   /** Patterns of images and files to skip, in which `*` matches any text. */
@@ -16,23 +24,23 @@ export type CheckRequest = {
 
 export const MAX_IMAGES = 2_000
 const MAX_SHOWN_LENGTH = 400
-const REGISTRIES_AT_ONCE = 4
+const MAX_CONCURRENT_REGISTRIES = 4
 
-type Used = {
+type ImageUsage = {
   readonly image: string
   readonly places: string[]
   readonly parsed: ReturnType<typeof parseReference>
   /** Why the image may never be pulled. It is set only if that applies to every use of the image. */
   doubt?: string
 }
-type Verdict = Omit<CheckedImage, 'image' | 'places'>
+type ImageVerdict = Omit<CheckedImage, 'image' | 'places'>
 
 /** Finds the image references in the files and looks up each one once in its registry. */
 export async function checkImages(request: CheckRequest): Promise<ImageReport> {
-  const { used, skipped, unread } = gather(request)
+  const { used, skipped, unread } = collectImages(request)
   const images: CheckedImage[] = []
   const valid = used.flatMap(({ parsed, doubt, ...use }) => {
-    if (!parsed.ok) images.push({ ...use, ...weighed({ state: 'missing', why: parsed.sentence }, doubt) })
+    if (!parsed.ok) images.push({ ...use, ...applyUncertainty({ state: 'missing', why: parsed.sentence }, doubt) })
     return parsed.ok ? [{ use, doubt, reference: parsed.reference }] : []
   })
   const pausedUntilMs: Record<string, number> = {}
@@ -43,34 +51,34 @@ export async function checkImages(request: CheckRequest): Promise<ImageReport> {
       const access: RegistryAccess = Object.assign({}, ...settings, { registry: name })
       const registry = await Registry.open(access, request.pausedUntilMs?.[name])
       for (const { use, doubt, reference } of uses) {
-        const verdict = weighed(await ask(registry, reference, request.updates), doubt)
+        const verdict = applyUncertainty(await checkReference(registry, reference, request.updates), doubt)
         images.push({ ...use, ...verdict, link: registry.link(reference.repository) })
       }
       if (registry.pausedUntilMs > Date.now()) pausedUntilMs[name] = registry.pausedUntilMs
     }
   }
-  await Promise.all(Array.from({ length: REGISTRIES_AT_ONCE }, work))
+  await Promise.all(Array.from({ length: MAX_CONCURRENT_REGISTRIES }, work))
   return { images: images.sort((a, b) => (a.image < b.image ? -1 : 1)), skipped, unread, pausedUntilMs }
 }
 
 /** Downgrades `missing` to `unknown` if it is not certain that the image will be pulled. */
-function weighed(verdict: Verdict, doubt: string | undefined): Verdict {
+function applyUncertainty(verdict: ImageVerdict, doubt: string | undefined): ImageVerdict {
   if (verdict.state !== 'missing' || doubt === undefined) return verdict
   return { state: 'unknown', why: `${verdict.why} However, it may never be pulled: ${doubt}.` }
 }
 
-function gather({ sources, ignore }: CheckRequest): { used: Used[]; skipped: Remark[]; unread: Remark[] } {
+function collectImages({ sources, ignore }: CheckRequest): { used: ImageUsage[]; skipped: Remark[]; unread: Remark[] } {
   const patterns = ignore.map((text) => new RegExp(`^${text.replace(/[^\w*]/g, '\\$&').replace(/\*+/g, '.*')}$`))
   const isIgnored = (text: string) => patterns.some((pattern) => pattern.test(text))
   const { found, unread } = findImages(sources, isIgnored)
-  const used = new Map<string, Used>()
+  const used = new Map<string, ImageUsage>()
   const skipped: Remark[] = []
   for (const { text, file, line, skip, doubt } of found) {
     const place = `${file}:${line}`
     const parsed = parseReference(text)
     const shown = text.slice(0, MAX_SHOWN_LENGTH)
     const image = parsed.ok ? fullName(parsed.reference) : shown
-    if ([shown, image].some((each) => isIgnored(each) || isIgnored(split(each).name))) continue
+    if ([shown, image].some((each) => isIgnored(each) || isIgnored(splitReference(each).name))) continue
     const use = used.get(image)
     if (skip !== undefined) skipped.push({ place, why: `${shown} ${skip}.` })
     else if (use !== undefined) {
@@ -85,11 +93,11 @@ function gather({ sources, ignore }: CheckRequest): { used: Used[]; skipped: Rem
   return { used: [...used.values()], skipped, unread }
 }
 
-async function ask(
+async function checkReference(
   registry: Registry,
   { repository, tag, digest: pin }: Reference,
   updates: boolean,
-): Promise<Verdict> {
+): Promise<ImageVerdict> {
   const pulled = await registry.manifest(repository, pin ?? tag ?? '')
   if (!pulled.ok) return { state: 'unknown', why: pulled.sentence }
   if (!pulled.exists) return { state: 'missing', why: `The registry does not have this ${pin ? 'digest' : 'tag'}.` }

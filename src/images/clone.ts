@@ -1,4 +1,4 @@
-import { spell } from '../core/phrase.ts'
+import { durationText } from '../core/phrase.ts'
 import type { Result } from '../core/result.ts'
 import { runChild } from '../process/run-child.ts'
 
@@ -31,6 +31,6 @@ export async function clone({ url, branch, login }: Repository, folder: string, 
   const said = stderr.includes('could not read Username')
     ? 'the login is missing or wrong'
     : /^fatal: (.*)/m.exec(stderr)?.[1]
-  const why = timedOut ? `it took longer than ${spell(TIMEOUT_MS)}` : (said ?? 'git failed')
+  const why = timedOut ? `it took longer than ${durationText(TIMEOUT_MS)}` : (said ?? 'git failed')
   return { ok: false, sentence: `It cannot be cloned: ${why}.` }
 }

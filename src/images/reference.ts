@@ -18,24 +18,24 @@ const REPOSITORY = /^[a-z0-9]+(?:(?:[._/]|__|-+)[a-z0-9]+)*$/
 const TAG = /^\w[\w.-]{0,127}$/
 export const DIGEST = /^(?:sha256:[a-f0-9]{64}|sha384:[a-f0-9]{96}|sha512:[a-f0-9]{128})$/
 
-export type Written = { readonly name: string; readonly tag?: string; readonly digest?: string }
+export type ReferenceParts = { readonly name: string; readonly tag?: string; readonly digest?: string }
 
 /** Splits `NAME[:TAG][@DIGEST]` into its parts without validating them. */
-export function split(text: string): Written {
+export function splitReference(text: string): ReferenceParts {
   const [named = '', ...digests] = text.split('@')
   const digest = digests.length === 0 ? undefined : digests.join('@')
   const colon = named.indexOf(':', named.lastIndexOf('/'))
   return colon < 0 ? { name: named, digest } : { name: named.slice(0, colon), tag: named.slice(colon + 1), digest }
 }
 
-export function joined({ name, tag, digest }: Written): string {
+export function joinReference({ name, tag, digest }: ReferenceParts): string {
   return `${name}${tag ? `:${tag}` : ''}${digest ? `@${digest}` : ''}`
 }
 
 /** Parses and validates a reference locally, because some registries respond to a malformed one with 500. */
 export function parseReference(text: string): Result<{ reference: Reference }> {
   const invalid = (why: string) => ({ ok: false, sentence: `It is not a valid reference: ${why}.` }) as const
-  const { name, tag, digest } = split(text)
+  const { name, tag, digest } = splitReference(text)
   if (name.length > MAX_NAME_LENGTH) return invalid(`a name has at most ${MAX_NAME_LENGTH} characters`)
   const [first = '', ...rest] = name.split('/')
   const hasRegistry = rest.length > 0 && (first === 'localhost' || /[.:A-Z]/.test(first))
@@ -55,7 +55,7 @@ export function registryName(host: string): string {
 }
 
 export function fullName({ registry, repository, tag, digest }: Reference): string {
-  return joined({ name: `${registry}/${repository}`, tag, digest })
+  return joinReference({ name: `${registry}/${repository}`, tag, digest })
 }
 
 const VERSION = /^(?:v|version-v?|release[-.])?\d/i

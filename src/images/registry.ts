@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseJsonObject } from '../core/json.ts'
-import { spell } from '../core/phrase.ts'
+import { durationText } from '../core/phrase.ts'
 import type { Failure, Result } from '../core/result.ts'
-import { type HttpAnswer, httpCall } from '../http-client/call.ts'
+import { type HttpResponse, httpCall } from '../http-client/call.ts'
 import type { Pinning } from '../tls/pinning.ts'
 import { DIGEST, DOCKER_HUB } from './reference.ts'
 
@@ -28,8 +28,8 @@ const MANIFEST_TYPES = [
 ].join(', ')
 const LOOPBACK = /^(?:localhost|127(?:\.\d+){3}|\[::1\])(?::\d+)?$/
 const TIMEOUT_MS = 20_000
-const MAX_ANSWER_BYTES = 4 * 1024 * 1024
-const MAX_CALLS_PER_QUESTION = 6
+const MAX_RESPONSE_BYTES = 4 * 1024 * 1024
+const MAX_REQUESTS_PER_LOOKUP = 6
 const MAX_FAILURES_IN_A_ROW = 3
 export const MAX_RETRY_WAIT_MS = 10_000
 export const MAX_TAG_PAGES = 200
@@ -37,8 +37,8 @@ export const MAX_TAG_PAGES = 200
 const RETRY_WITHOUT_HINT_MS = 2_000
 const PAUSE_WITHOUT_HINT_MS = 3_600_000
 
-type Answer = HttpAnswer | Failure
-type Question = { readonly method: 'GET' | 'HEAD'; readonly url: URL; readonly repository: string }
+type RegistryResponse = HttpResponse | Failure
+type RegistryRequest = { readonly method: 'GET' | 'HEAD'; readonly url: URL; readonly repository: string }
 
 /** A client for one registry during one check. Calls must not overlap. A failure means "unknown", never "missing". */
 export class Registry {
@@ -46,7 +46,7 @@ export class Registry {
   readonly #authorizations = new Map<string, string>()
   #origin: string
   /** The failure that stopped all further requests to this registry. */
-  #closed: Failure | undefined
+  #fatalFailure: Failure | undefined
   #failuresInARow = 0
   /** The wall-clock time until which a rate limit suspends requests. */
   pausedUntilMs: number
@@ -69,14 +69,18 @@ export class Registry {
       registry.#origin = `http://${access.registry}`
       answer = await greet()
     }
-    if (!answer.ok) registry.#closed = answer
-    else if (answer.status === 404) registry.#closed = registry.#failure('is not a registry: /v2/ is not found')
+    if (!answer.ok) registry.#fatalFailure = answer
+    else if (answer.status === 404) registry.#fatalFailure = registry.#failure('is not a registry: /v2/ is not found')
     return registry
   }
 
   /** Looks up a manifest with a HEAD request, which Docker Hub does not count as a pull. */
   async manifest(repository: string, version: string): Promise<Result<{ exists: boolean; digest?: string }>> {
-    const answer = await this.#ask({ method: 'HEAD', url: this.#url(`${repository}/manifests/${version}`), repository })
+    const answer = await this.#request({
+      method: 'HEAD',
+      url: this.#url(`${repository}/manifests/${version}`),
+      repository,
+    })
     if (!answer.ok) return answer
     if (answer.status === 404) return { ok: true, exists: false }
     if (answer.status !== 200) return this.#refusal(answer)
@@ -87,7 +91,7 @@ export class Registry {
 
   /** Computes the digest of a tag for registries that do not send it in a header. This counts as a pull. */
   async pullDigest(repository: string, tag: string): Promise<Result<{ digest: string }>> {
-    const answer = await this.#ask({ method: 'GET', url: this.#url(`${repository}/manifests/${tag}`), repository })
+    const answer = await this.#request({ method: 'GET', url: this.#url(`${repository}/manifests/${tag}`), repository })
     if (!answer.ok) return answer
     if (answer.status !== 200) return this.#refusal(answer)
     return { ok: true, digest: `sha256:${createHash('sha256').update(answer.text).digest('hex')}` }
@@ -98,7 +102,7 @@ export class Registry {
     let url: URL | null = this.#url(`${repository}/tags/list?n=1000`)
     while (url !== null) {
       if (pages.length === MAX_TAG_PAGES) return this.#failure(`lists more than ${MAX_TAG_PAGES} pages of tags`)
-      const answer = await this.#ask({ method: 'GET', url, repository })
+      const answer = await this.#request({ method: 'GET', url, repository })
       if (!answer.ok) return answer
       if (answer.status !== 200) return this.#refusal(answer)
       const tags = parseJsonObject(answer.text)?.tags
@@ -121,13 +125,13 @@ export class Registry {
   }
 
   /** Sends a request, logs in if challenged, follows redirects and waits out short rate limits. */
-  async #ask({ method, url: first, repository }: Question): Promise<Answer> {
+  async #request({ method, url: first, repository }: RegistryRequest): Promise<RegistryResponse> {
     let url = first
     const renewed = new Set<string>()
     for (let calls = 1; ; calls += 1) {
       const key = `${url.origin} ${repository}`
       const answer = await this.#call(method, url, this.#authorizations.get(key))
-      if (!answer.ok || calls === MAX_CALLS_PER_QUESTION) return answer
+      if (!answer.ok || calls === MAX_REQUESTS_PER_LOOKUP) return answer
       const location = Math.floor(answer.status / 100) === 3 && URL.parse(header(answer, 'location'), url.href)
       if (location) url = location
       else if (answer.status === 401 && !renewed.has(key)) {
@@ -143,7 +147,7 @@ export class Registry {
    * Responds to an authentication challenge. After a redirect to another registry, it requests an anonymous token so
    * that the credentials do not leak.
    */
-  async #logIn(refusal: HttpAnswer, { origin }: URL, repository: string): Promise<Result<{ authorization: string }>> {
+  async #logIn(refusal: HttpResponse, { origin }: URL, repository: string): Promise<Result<{ authorization: string }>> {
     const login = origin === this.#origin ? this.#access.login : undefined
     const basic = login === undefined ? undefined : `Basic ${Buffer.from(login).toString('base64')}`
     const challenge = header(refusal, 'www-authenticate')
@@ -158,15 +162,20 @@ export class Registry {
     const answer = await this.#call('GET', realm, basic)
     if (!answer.ok) return answer
     // Trying a wrong password for each image would lock the account.
-    if (answer.status === 401 && basic !== undefined) this.#closed = this.#refusal(answer)
+    if (answer.status === 401 && basic !== undefined) this.#fatalFailure = this.#refusal(answer)
     if (answer.status !== 200) return this.#refusal(answer)
     const body = parseJsonObject(answer.text)
     const token = body?.token || body?.access_token
     return typeof token === 'string' ? { ok: true, authorization: `Bearer ${token}` } : this.#failure('sent no token')
   }
 
-  async #call(method: Question['method'], url: URL, authorization?: string, isRetry = false): Promise<Answer> {
-    if (this.#closed !== undefined) return this.#closed
+  async #call(
+    method: RegistryRequest['method'],
+    url: URL,
+    authorization?: string,
+    isRetry = false,
+  ): Promise<RegistryResponse> {
+    if (this.#fatalFailure !== undefined) return this.#fatalFailure
     if (this.pausedUntilMs > Date.now()) return this.#paused()
     const answer = await httpCall({
       method,
@@ -178,12 +187,12 @@ export class Registry {
       },
       tls: url.hostname === new URL(this.#origin).hostname ? this.#access.tls : undefined,
       timeoutMs: TIMEOUT_MS,
-      maxAnswerBytes: MAX_ANSWER_BYTES,
+      maxAnswerBytes: MAX_RESPONSE_BYTES,
     })
     this.#failuresInARow = answer.ok ? 0 : this.#failuresInARow + 1
     if (!answer.ok) {
       const failure = this.#failure(`cannot be queried: ${answer.sentence}`)
-      if (this.#failuresInARow === MAX_FAILURES_IN_A_ROW) this.#closed = failure
+      if (this.#failuresInARow === MAX_FAILURES_IN_A_ROW) this.#fatalFailure = failure
       return failure
     }
     if (answer.status !== 429) return answer
@@ -196,11 +205,11 @@ export class Registry {
 
   #paused(): Failure {
     return this.#failure(
-      `is rate-limiting requests and will not be queried again for ${spell(this.pausedUntilMs - Date.now())}`,
+      `is rate-limiting requests and will not be queried again for ${durationText(this.pausedUntilMs - Date.now())}`,
     )
   }
 
-  #refusal({ status }: HttpAnswer): Failure {
+  #refusal({ status }: HttpResponse): Failure {
     if (status !== 401 && status !== 403) return this.#failure(`returned HTTP ${status}`)
     const cause = this.#access.login === undefined ? 'it needs a login' : 'the login is wrong or lacks read access'
     return this.#failure(`denies access: the repository does not exist, or ${cause}`)
@@ -215,6 +224,6 @@ export class Registry {
   }
 }
 
-function header({ headers }: HttpAnswer, name: string): string {
+function header({ headers }: HttpResponse, name: string): string {
   return String(headers[name] ?? '')
 }

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { netconsoleClues } from '../core/reboots/clues.ts'
 import { oneLine, readDatagram } from './datagram.ts'
-import { Fragments } from './fragments.ts'
+import { FragmentAssembler } from './fragments.ts'
 
 const extended = (text: string | Buffer) => {
   const datagram = readDatagram(Buffer.from(text))
@@ -10,7 +10,7 @@ const extended = (text: string | Buffer) => {
   return datagram
 }
 const textsOf = (...datagrams: (string | Buffer)[]) => {
-  const fragments = new Fragments()
+  const fragments = new FragmentAssembler()
   return datagrams.flatMap((text) => fragments.take(extended(text), 0))
 }
 
@@ -51,9 +51,9 @@ describe('netconsole datagrams', () => {
         fc.constantFrom('', '2,471,28773688,-;', '2,1,1,-,ncfrag=0/9;'),
         (bytes, begin) => {
           const datagram = readDatagram(Buffer.concat([Buffer.from(begin), bytes]))
-          const fragments = new Fragments()
+          const fragments = new FragmentAssembler()
           const lines =
-            datagram.kind === 'plain' ? datagram.lines : [...fragments.take(datagram, 0), ...fragments.give('all')]
+            datagram.kind === 'plain' ? datagram.lines : [...fragments.take(datagram, 0), ...fragments.flush('all')]
           for (const line of lines) {
             expect(line).not.toMatch(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u)
             expect(line.length).toBeLessThanOrEqual(1_024)
@@ -91,15 +91,15 @@ describe('fragmented messages', () => {
   })
 
   it('a lost fragment is marked as a gap', () => {
-    const fragments = new Fragments()
+    const fragments = new FragmentAssembler()
     expect(fragments.take(extended(part(5, 20, 'later')), 0)).toEqual([])
-    expect(fragments.give(999)).toEqual([])
-    expect(fragments.give(1_000)).toEqual(['[    1.758426]  [...] later [...]'])
+    expect(fragments.flush(999)).toEqual([])
+    expect(fragments.flush(1_000)).toEqual(['[    1.758426]  [...] later [...]'])
     expect(fragments.waiting).toBe(0)
   })
 
   it('the number and size of incomplete messages are bounded', () => {
-    const fragments = new Fragments()
+    const fragments = new FragmentAssembler()
     const given = Array.from({ length: 50 }, (_, index) => fragments.take(extended(part(0, 900, 'a', index)), 0)).flat()
     expect(given).toHaveLength(42)
     expect(fragments.waiting).toBe(8)

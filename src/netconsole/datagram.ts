@@ -23,7 +23,7 @@ export type Header = {
 const HEADER = /^(?:[^,;\s]{1,64},)?(\d{1,5}),(\d{1,20}),(\d{1,17}),([^;\n]{0,400});/
 const FRAGMENT = /(?:^|,)ncfrag=(\d{1,6})\/(\d{1,6})(?:,|$)/
 const MAX_HEADER = 512
-const FIRST_OF_PROGRAMS = 8
+const MIN_USERSPACE_PRIORITY = 8
 
 export function readDatagram(bytes: Buffer): Datagram {
   const header = HEADER.exec(bytes.toString('latin1', 0, MAX_HEADER))
@@ -44,7 +44,7 @@ export function textOf({ priority, timeUs }: Header, body: Buffer): string {
   const end = body.indexOf('\n')
   const message = body.subarray(0, end < 0 ? body.length : end).toString('utf8')
   // Messages that a program wrote to /dev/kmsg are marked, so that they are not mistaken for kernel messages.
-  const by = priority < FIRST_OF_PROGRAMS ? '' : '(a program) '
+  const by = priority < MIN_USERSPACE_PRIORITY ? '' : '(a program) '
   return oneLine(`[${(timeUs / 1_000_000).toFixed(6).padStart(12)}] ${by}${message}`)
 }
 

@@ -6,11 +6,11 @@ type Assembly = { readonly header: Header; readonly body: Buffer; readonly begun
 const MAX_MESSAGE = 65_536
 const MAX_ASSEMBLIES = 8
 /** The kernel sends all fragments at once, so a fragment that is still missing after this time was lost. */
-const PATIENCE_MS = 1_000
+const REASSEMBLY_TIMEOUT_MS = 1_000
 const GAP = ' [...] '
 
 /** Reassembles one host's fragmented messages. If a fragment is lost, the rest of the message is still returned. */
-export class Fragments {
+export class FragmentAssembler {
   /** The incomplete messages by sequence number, oldest first. */
   readonly #assemblies = new Map<string, Assembly>()
 
@@ -23,7 +23,7 @@ export class Fragments {
     if (fragment === undefined) return [textOf(header, body)]
     const { offset, total } = fragment
     if (total > MAX_MESSAGE || offset + body.length > total) return [textOf(header, body)]
-    const given = this.#room(header.sequence)
+    const given = this.#evictIfFull(header.sequence)
     const assembly = this.#assemblies.get(header.sequence) ?? {
       header,
       body: Buffer.alloc(total),
@@ -35,16 +35,18 @@ export class Fragments {
     if (assembly.body.length !== total) return [...given, ...this.#end(header.sequence), textOf(header, body)]
     body.copy(assembly.body, offset)
     assembly.parts.push([offset, offset + body.length])
-    return isWhole(assembly) ? [...given, ...this.#end(header.sequence)] : given
+    return isComplete(assembly) ? [...given, ...this.#end(header.sequence)] : given
   }
 
   /** Removes and returns the incomplete messages that have timed out, or all of them. */
-  give(nowMs: number | 'all'): readonly string[] {
-    const due = [...this.#assemblies].filter(([, { begunMs }]) => nowMs === 'all' || nowMs - begunMs >= PATIENCE_MS)
+  flush(nowMs: number | 'all'): readonly string[] {
+    const due = [...this.#assemblies].filter(
+      ([, { begunMs }]) => nowMs === 'all' || nowMs - begunMs >= REASSEMBLY_TIMEOUT_MS,
+    )
     return due.flatMap(([sequence]) => this.#end(sequence))
   }
 
-  #room(sequence: string): readonly string[] {
+  #evictIfFull(sequence: string): readonly string[] {
     if (this.#assemblies.has(sequence) || this.#assemblies.size < MAX_ASSEMBLIES) return []
     const [oldest = ''] = this.#assemblies.keys()
     return this.#end(oldest)
@@ -54,11 +56,11 @@ export class Fragments {
     const assembly = this.#assemblies.get(sequence)
     if (assembly === undefined) return []
     this.#assemblies.delete(sequence)
-    return [textOf(assembly.header, known(assembly))]
+    return [textOf(assembly.header, joinFragments(assembly))]
   }
 }
 
-function merged(parts: readonly [number, number][]): readonly [number, number][] {
+function mergeRanges(parts: readonly [number, number][]): readonly [number, number][] {
   const whole: [number, number][] = []
   for (const [from, to] of parts.toSorted(([a], [b]) => a - b)) {
     const before = whole.at(-1)
@@ -68,14 +70,14 @@ function merged(parts: readonly [number, number][]): readonly [number, number][]
   return whole
 }
 
-function isWhole({ parts, body }: Assembly): boolean {
-  const [first, ...others] = merged(parts)
+function isComplete({ parts, body }: Assembly): boolean {
+  const [first, ...others] = mergeRanges(parts)
   return others.length === 0 && first !== undefined && first[0] === 0 && first[1] === body.length
 }
 
 /** Joins the received fragments and marks each gap. */
-function known({ parts, body }: Assembly): Buffer {
-  const there = merged(parts)
+function joinFragments({ parts, body }: Assembly): Buffer {
+  const there = mergeRanges(parts)
   const pieces = there.flatMap(([from, to], index) => {
     const gap = index === 0 ? from > 0 : true
     return gap ? [Buffer.from(GAP), body.subarray(from, to)] : [body.subarray(from, to)]

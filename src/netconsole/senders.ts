@@ -27,7 +27,7 @@ export class Senders {
   }
 
   hostOf(address: string): string | undefined {
-    return this.#byAddress.get(plain(address))
+    return this.#byAddress.get(normalizeAddress(address))
   }
 
   use(hosts: readonly KnownHost[]): void {
@@ -50,14 +50,14 @@ export class Senders {
     for (const { name, address } of this.#hosts) {
       const addresses = isIP(address) === 0 ? (this.#resolved.get(address) ?? []) : [address]
       for (const each of addresses) {
-        if (!this.#byAddress.has(plain(each))) this.#byAddress.set(plain(each), name)
+        if (!this.#byAddress.has(normalizeAddress(each))) this.#byAddress.set(normalizeAddress(each), name)
       }
     }
   }
 }
 
 /** Normalizes an address by removing the prefix of an IPv4-mapped address and the zone of a link-local one. */
-function plain(address: string): string {
+function normalizeAddress(address: string): string {
   return address
     .toLowerCase()
     .replace(/^::ffff:(?=\d+\.)/, '')

@@ -2,7 +2,7 @@ import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
 import type { CodedFailure, Result } from '../core/result.ts'
 import { readDatagram } from './datagram.ts'
-import { Fragments } from './fragments.ts'
+import { FragmentAssembler } from './fragments.ts'
 import { HostLines } from './host-lines.ts'
 import { type Lookup, Senders, systemLookup } from './senders.ts'
 import type { KnownHost, NetconsoleLine, NetconsoleSettings, NetconsoleStats } from './settings.ts'
@@ -21,7 +21,7 @@ export type NetconsoleOpening = Result<{ sink: NetconsoleSink }, CodedFailure>
 
 const RESOLVE_EVERY_MS = 300_000
 /** How often to flush messages that are missing a fragment. */
-const GIVE_EVERY_MS = 1_000
+const FLUSH_INTERVAL_MS = 1_000
 /** The buffer is large so that the burst from a kernel panic is not lost while the event loop is busy. */
 const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024
 const MAX_UNKNOWN_SENDERS = 8
@@ -34,7 +34,11 @@ export function openNetconsole(settings: NetconsoleSettings, parts: NetconsolePa
     const fail = (error: Error & { readonly code?: string }) => {
       socket.close()
       const code = error.code ?? 'unknown'
-      resolve({ ok: false, code, sentence: `netconsole cannot listen on ${listen}, UDP port ${port}: ${why(code)}.` })
+      resolve({
+        ok: false,
+        code,
+        sentence: `netconsole cannot listen on ${listen}, UDP port ${port}: ${describeBindError(code)}.`,
+      })
     }
     socket.once('error', fail)
     socket.bind({ address: listen, port, exclusive: true }, () => {
@@ -44,7 +48,7 @@ export function openNetconsole(settings: NetconsoleSettings, parts: NetconsolePa
   })
 }
 
-function why(code: string): string {
+function describeBindError(code: string): string {
   switch (code) {
     case 'EADDRINUSE':
       return 'the port is already in use'
@@ -57,7 +61,7 @@ function why(code: string): string {
   }
 }
 
-type Speaker = { readonly lines: HostLines; readonly fragments: Fragments }
+type HostBuffers = { readonly lines: HostLines; readonly fragments: FragmentAssembler }
 
 /**
  * Receives plain and extended netconsole messages from known hosts and keeps the most recent lines of each. UDP senders
@@ -67,9 +71,9 @@ export class NetconsoleSink {
   readonly #socket: Socket
   readonly #parts: NetconsoleParts
   readonly #senders: Senders
-  readonly #speakers = new Map<string, Speaker>()
+  readonly #buffersByHost = new Map<string, HostBuffers>()
   readonly #resolveTimer: NodeJS.Timeout
-  #giveTimer: NodeJS.Timeout | undefined
+  #flushTimer: NodeJS.Timeout | undefined
   #unknown = 0
   #unknownSenders: string[] = []
   #closed = false
@@ -78,7 +82,7 @@ export class NetconsoleSink {
     this.#socket = socket
     this.#parts = parts
     this.#senders = new Senders(hosts, parts.lookup ?? systemLookup)
-    socket.on('message', (bytes, sender) => this.#take(bytes, sender))
+    socket.on('message', (bytes, sender) => this.#onDatagram(bytes, sender))
     socket.on('error', (error) => this.#failed(error))
     try {
       socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES)
@@ -98,17 +102,17 @@ export class NetconsoleSink {
   use(hosts: readonly KnownHost[]): Promise<void> {
     this.#senders.use(hosts)
     const names = new Set(hosts.map(({ name }) => name))
-    for (const name of this.#speakers.keys()) if (!names.has(name)) this.#speakers.delete(name)
+    for (const name of this.#buffersByHost.keys()) if (!names.has(name)) this.#buffersByHost.delete(name)
     return this.#senders.resolve()
   }
 
   /** Returns the buffered lines of a host since the given time, oldest first. */
   lines(host: string, sinceMs: number): readonly NetconsoleLine[] {
-    return this.#speakers.get(host)?.lines.since(sinceMs) ?? []
+    return this.#buffersByHost.get(host)?.lines.since(sinceMs) ?? []
   }
 
   stats(): NetconsoleStats {
-    const hosts = Object.fromEntries([...this.#speakers].map(([host, { lines }]) => [host, lines.stats]))
+    const hosts = Object.fromEntries([...this.#buffersByHost].map(([host, { lines }]) => [host, lines.stats]))
     return { hosts, unknown: this.#unknown, unknownSenders: this.#unknownSenders }
   }
 
@@ -117,12 +121,12 @@ export class NetconsoleSink {
     if (this.#closed) return Promise.resolve()
     this.#closed = true
     clearInterval(this.#resolveTimer)
-    clearTimeout(this.#giveTimer)
-    for (const [host, { fragments }] of this.#speakers) this.#add(host, fragments.give('all'))
+    clearTimeout(this.#flushTimer)
+    for (const [host, { fragments }] of this.#buffersByHost) this.#add(host, fragments.flush('all'))
     return new Promise((resolve) => this.#socket.close(() => resolve()))
   }
 
-  #take(bytes: Buffer, { address }: RemoteInfo): void {
+  #onDatagram(bytes: Buffer, { address }: RemoteInfo): void {
     const host = this.#senders.hostOf(address)
     if (host === undefined) {
       this.#unknown += 1
@@ -132,20 +136,20 @@ export class NetconsoleSink {
       return
     }
     const datagram = readDatagram(bytes)
-    const { fragments } = this.#speaker(host)
+    const { fragments } = this.#buffersFor(host)
     this.#add(host, datagram.kind === 'plain' ? datagram.lines : fragments.take(datagram, performance.now()))
-    if (fragments.waiting > 0) this.#giveTimer ??= setTimeout(() => this.#giveUp(), GIVE_EVERY_MS)
+    if (fragments.waiting > 0) this.#flushTimer ??= setTimeout(() => this.#flushExpired(), FLUSH_INTERVAL_MS)
   }
 
-  #giveUp(): void {
-    this.#giveTimer = undefined
-    for (const [host, { fragments }] of this.#speakers) this.#add(host, fragments.give(performance.now()))
-    const waits = [...this.#speakers.values()].some(({ fragments }) => fragments.waiting > 0)
-    if (waits) this.#giveTimer = setTimeout(() => this.#giveUp(), GIVE_EVERY_MS)
+  #flushExpired(): void {
+    this.#flushTimer = undefined
+    for (const [host, { fragments }] of this.#buffersByHost) this.#add(host, fragments.flush(performance.now()))
+    const waits = [...this.#buffersByHost.values()].some(({ fragments }) => fragments.waiting > 0)
+    if (waits) this.#flushTimer = setTimeout(() => this.#flushExpired(), FLUSH_INTERVAL_MS)
   }
 
   #add(host: string, texts: readonly string[]): void {
-    const { lines } = this.#speaker(host)
+    const { lines } = this.#buffersFor(host)
     const atMs = this.#parts.wallMs()
     for (const text of texts) {
       const line = { atMs, text }
@@ -153,11 +157,11 @@ export class NetconsoleSink {
     }
   }
 
-  #speaker(host: string): Speaker {
-    const known = this.#speakers.get(host)
+  #buffersFor(host: string): HostBuffers {
+    const known = this.#buffersByHost.get(host)
     if (known !== undefined) return known
-    const speaker = { lines: new HostLines(), fragments: new Fragments() }
-    this.#speakers.set(host, speaker)
+    const speaker = { lines: new HostLines(), fragments: new FragmentAssembler() }
+    this.#buffersByHost.set(host, speaker)
     return speaker
   }
 

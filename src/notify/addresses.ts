@@ -7,7 +7,7 @@ export const serverAddress = () =>
   z
     .string({ error: SERVER_EXPECTED })
     .refine(isServerAddress, SERVER_EXPECTED)
-    .transform((text) => withoutSlash(text))
+    .transform((text) => trimTrailingSlashes(text))
 
 /** Accepts only URLs like `https://host/path`. Credentials, queries and fragments could contain a secret. */
 function isServerAddress(text: string): boolean {
@@ -16,12 +16,12 @@ function isServerAddress(text: string): boolean {
   return `${username}${password}${search}${hash}` === ''
 }
 
-export function withoutSlash(text: string): string {
+export function trimTrailingSlashes(text: string): string {
   return text.replace(/\/+$/, '')
 }
 
 /** Percent-decodes a part of a short URL. Returns undefined if the encoding is invalid. */
-export function decoded(text: string): string | undefined {
+export function tryDecode(text: string): string | undefined {
   try {
     return decodeURIComponent(text)
   } catch {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { postables } from './alertmanager/postable.ts'
+import { toPostableAlerts } from './alertmanager/postable.ts'
 import { partsFrom as discord } from './discord/layout.ts'
 import { compose } from './email/compose.ts'
 import { payloadText } from './payload.ts'
@@ -20,7 +20,7 @@ test.each<[string, () => unknown, string]>([
   ['a webhook or command', () => JSON.parse(payloadText(message)), `"pageUrl":"${CARD}"`],
   [
     'Alertmanager',
-    () => postables(message, { nowMs: message.createdMs, firingForMs: 1, plain: false }),
+    () => toPostableAlerts(message, { nowMs: message.createdMs, firingForMs: 1, plain: false }),
     `"generatorURL":"${CARD}"`,
   ],
 ])('a notification by %s links to the card of its alert', async (_, render, link) => {

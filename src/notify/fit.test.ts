@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { asItIs, type Escape, longestBeginning } from './fit.ts'
+import { type Escape, escapeAndTruncate, noEscape } from './fit.ts'
 
 const starred: Escape = (character) => (character === '*' ? '\\*' : character)
 
@@ -17,19 +17,19 @@ describe('escaping and truncating', () => {
     ['', 0, ''],
     ['🔥🔥', 3, '🔥…'],
   ])('the text %j truncated to %i is %j', (text, max, beginning) => {
-    expect(longestBeginning(text, max, starred)).toBe(beginning)
+    expect(escapeAndTruncate(text, max, starred)).toBe(beginning)
   })
 
   it('the text and the ellipsis are measured with the size function of the channel', () => {
-    expect(longestBeginning('äääää', 8, asItIs, Buffer.byteLength)).toBe('ää…')
-    expect(longestBeginning('ä', 2, asItIs, Buffer.byteLength)).toBe('ä')
-    expect(longestBeginning('ää', 2, asItIs, Buffer.byteLength)).toBe('')
+    expect(escapeAndTruncate('äääää', 8, noEscape, Buffer.byteLength)).toBe('ää…')
+    expect(escapeAndTruncate('ä', 2, noEscape, Buffer.byteLength)).toBe('ä')
+    expect(escapeAndTruncate('ää', 2, noEscape, Buffer.byteLength)).toBe('')
   })
 
   it('truncation never splits an escape and leaves text that fits unchanged', () => {
     fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom('a', '*', '🔥', ' ') }), fc.nat(30), (text, max) => {
-        const beginning = longestBeginning(text, max, starred)
+        const beginning = escapeAndTruncate(text, max, starred)
         expect(beginning.length).toBeLessThanOrEqual(max)
         const whole = text.replaceAll('*', '\\*')
         if (whole.length <= max && max > 0) expect(beginning).toBe(whole)

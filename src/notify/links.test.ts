@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { linesWithoutLinks, links, webAddress } from './links.ts'
+import { linesWithoutLinks, links, safeWebUrl } from './links.ts'
 import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
 
 describe('an address', () => {
@@ -15,7 +15,7 @@ describe('an address', () => {
     [`https://example.org/${'x'.repeat(500)}`, undefined],
     [undefined, undefined],
   ])('the URL %s becomes the link %s', (text, address) => {
-    expect(webAddress(text)).toBe(address)
+    expect(safeWebUrl(text)).toBe(address)
   })
 
   it('a value that is not a web URL stays text', () => {

@@ -6,9 +6,9 @@ const MAX_ADDRESS = 400
 /** Returns the alert's URLs that can be shown as links, each with a label. */
 export function links(alert: MessageAlert): { readonly word: string; readonly address: string }[] {
   const found = [
-    { word: 'Open', address: webAddress(alert.pageUrl) },
-    { word: 'Runbook', address: webAddress(alert.runbookUrl) },
-    { word: 'Source', address: webAddress(alert.link) },
+    { word: 'Open', address: safeWebUrl(alert.pageUrl) },
+    { word: 'Runbook', address: safeWebUrl(alert.runbookUrl) },
+    { word: 'Source', address: safeWebUrl(alert.link) },
   ]
   return found.flatMap(({ word, address }) => (address === undefined ? [] : [{ word, address }]))
 }
@@ -17,9 +17,9 @@ export function links(alert: MessageAlert): { readonly word: string; readonly ad
 export function linesWithoutLinks(alert: MessageAlert, message: Message): string[] {
   const { pageUrl, runbookUrl, link, ...rest } = alert
   const asText = {
-    ...(pageUrl === undefined || webAddress(pageUrl) !== undefined ? {} : { pageUrl }),
-    ...(runbookUrl === undefined || webAddress(runbookUrl) !== undefined ? {} : { runbookUrl }),
-    ...(link === undefined || webAddress(link) !== undefined ? {} : { link }),
+    ...(pageUrl === undefined || safeWebUrl(pageUrl) !== undefined ? {} : { pageUrl }),
+    ...(runbookUrl === undefined || safeWebUrl(runbookUrl) !== undefined ? {} : { runbookUrl }),
+    ...(link === undefined || safeWebUrl(link) !== undefined ? {} : { link }),
   }
   return alertLines({ ...rest, ...asText }, message)
 }
@@ -28,14 +28,14 @@ export function linesWithoutLinks(alert: MessageAlert, message: Message): string
  * Encodes a web URL so that it is safe in any markup. Returns undefined if the URL is invalid, too long or contains
  * credentials that could disguise its host (`https://bank@elsewhere`).
  */
-export function webAddress(text: string | undefined): string | undefined {
+export function safeWebUrl(text: string | undefined): string | undefined {
   const url = URL.parse(text ?? '')
   if (url === null || !/^https?:$/.test(url.protocol) || url.username !== '' || url.password !== '') return undefined
-  const address = url.href.replace(/[^A-Za-z0-9\-._~:/?#@!$&+,;=%[\]]/g, percent)
+  const address = url.href.replace(/[^A-Za-z0-9\-._~:/?#@!$&+,;=%[\]]/g, percentEncode)
   return address.length <= MAX_ADDRESS ? address : undefined
 }
 
 /** Percent-encodes one character. A serialized URL contains only ASCII, so one byte is enough. */
-function percent(character: string): string {
+function percentEncode(character: string): string {
   return `%${character.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`
 }

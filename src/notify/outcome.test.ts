@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { SecretMissing } from '../config/secret.ts'
 import { parseJsonObject } from '../core/json.ts'
-import type { HttpAnswer } from '../http-client/call.ts'
-import { fewWords, finalIfPlain, refused, refusedBy, unanswered, withSecrets } from './outcome.ts'
+import type { HttpResponse } from '../http-client/call.ts'
+import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from './outcome.ts'
 
-const answer = (status: number, retryAfterMs?: number): HttpAnswer => ({
+const answer = (status: number, retryAfterMs?: number): HttpResponse => ({
   ok: true,
   status,
   headers: {},
@@ -32,11 +32,11 @@ describe('unsuccessful responses', () => {
     [307, 'rejected', 'never', false],
     [100, 'malformed-answer', 'later', true],
   ])('HTTP status %i is classified', (status, code, advice, mayHaveArrived) => {
-    expect(refusedBy(answer(status))).toMatchObject({ ok: false, code, advice, mayHaveArrived })
+    expect(failureFromStatus(answer(status))).toMatchObject({ ok: false, code, advice, mayHaveArrived })
   })
 
   it("a failure carries the retry delay and the service's error text", () => {
-    expect(refusedBy(answer(429, 1500), 'slow down')).toEqual({
+    expect(failureFromStatus(answer(429, 1500), 'slow down')).toEqual({
       ok: false,
       code: 'rate-limited',
       advice: 'later',
@@ -44,19 +44,19 @@ describe('unsuccessful responses', () => {
       retryAfterMs: 1500,
       mayHaveArrived: false,
     })
-    expect(refusedBy(answer(503, 9000)).retryAfterMs).toBe(9000)
-    expect(refusedBy(answer(500))).not.toHaveProperty('retryAfterMs')
+    expect(failureFromStatus(answer(503, 9000)).retryAfterMs).toBe(9000)
+    expect(failureFromStatus(answer(500))).not.toHaveProperty('retryAfterMs')
   })
 
   it('a redirect failure says that redirects are not followed', () => {
-    expect(refusedBy(answer(302)).sentence).toContain('not followed')
+    expect(failureFromStatus(answer(302)).sentence).toContain('not followed')
   })
 })
 
 describe('no response', () => {
   it('a request without a response is retried', () => {
     const failure = { ok: false, code: 'timeout', sentence: 'no whole answer', mayHaveArrived: true } as const
-    expect(unanswered(failure)).toEqual({ ...failure, advice: 'later' })
+    expect(noResponse(failure)).toEqual({ ...failure, advice: 'later' })
   })
 })
 
@@ -88,19 +88,19 @@ describe('a secret that is missing', () => {
 
 describe('response excerpts', () => {
   it('an excerpt is one short printable line', () => {
-    expect(fewWords(' no\r\n\u0000such\u202e \u001b[31mtopic ')).toBe('no such [31mtopic')
-    expect(fewWords('🔥'.repeat(500)).length).toBeLessThanOrEqual(200)
-    expect(fewWords(`${'x'.repeat(199)}🔥`).isWellFormed()).toBe(true)
+    expect(redactedExcerpt(' no\r\n\u0000such\u202e \u001b[31mtopic ')).toBe('no such [31mtopic')
+    expect(redactedExcerpt('🔥'.repeat(500)).length).toBeLessThanOrEqual(200)
+    expect(redactedExcerpt(`${'x'.repeat(199)}🔥`).isWellFormed()).toBe(true)
   })
 
   it('an excerpt contains no secret in any encoding', () => {
     const secret = 'T0k/en "1"'
     const said = [secret, encodeURIComponent(secret), JSON.stringify(secret), Buffer.from(secret).toString('base64')]
-    for (const text of said) expect(fewWords(`wrong: ${text}!`, ['', secret])).toMatch(/^wrong: "?\*\*\*"?!$/)
+    for (const text of said) expect(redactedExcerpt(`wrong: ${text}!`, ['', secret])).toMatch(/^wrong: "?\*\*\*"?!$/)
   })
 
   it('an excerpt is truncated only after the secrets are redacted', () => {
-    expect(fewWords(`${'x'.repeat(195)}SECRET-TOKEN`, ['SECRET-TOKEN'])).not.toContain('SECRE')
+    expect(redactedExcerpt(`${'x'.repeat(195)}SECRET-TOKEN`, ['SECRET-TOKEN'])).not.toContain('SECRE')
   })
 })
 

@@ -1,5 +1,5 @@
 import { SecretMissing } from '../config/secret.ts'
-import type { HttpAnswer, HttpFailure } from '../http-client/call.ts'
+import type { HttpFailure, HttpResponse } from '../http-client/call.ts'
 import type { NotifyFailure, SendOutcome } from '../ports/notifier.ts'
 import { withoutSecrets } from '../process/last-words.ts'
 
@@ -16,7 +16,7 @@ export function refused(
 }
 
 /** Returns the outcome of a request that got no response. Such a request is always retried. */
-export function unanswered(failure: HttpFailure): Refused {
+export function noResponse(failure: HttpFailure): Refused {
   const { code, sentence, mayHaveArrived } = failure
   return refused(code, 'later', sentence, { mayHaveArrived })
 }
@@ -25,7 +25,7 @@ export function unanswered(failure: HttpFailure): Refused {
  * Maps an unsuccessful HTTP status to a failure, for statuses that the service does not document specifically. A
  * redirect is not followed, so it counts as a wrong URL.
  */
-export function refusedBy(answer: HttpAnswer, words = ''): Refused {
+export function failureFromStatus(answer: HttpResponse, words = ''): Refused {
   const { status, retryAfterMs, sentBytes } = answer
   const said = words === '' ? `the server returned HTTP ${status}` : `the server returned HTTP ${status}: ${words}`
   const wait = retryAfterMs === undefined ? {} : { retryAfterMs }
@@ -73,7 +73,7 @@ export function resendIfFinal<Outcome extends { readonly ok: true }>(
  * Returns a short, printable excerpt of an untrusted response. Services often echo their input, so secrets are redacted
  * in all their common encodings.
  */
-export function fewWords(text: string, secrets: readonly string[] = []): string {
+export function redactedExcerpt(text: string, secrets: readonly string[] = []): string {
   return withoutSecrets(text, secrets)
     .replace(/[\p{Cc}\p{Cf}\s]+/gu, ' ')
     .trim()

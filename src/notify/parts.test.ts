@@ -2,14 +2,14 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { refused } from './outcome.ts'
 import {
+  failureWithProgress,
   isAllSent,
-  NOTHING_YET,
-  type Posted,
-  packed,
+  NO_PROGRESS,
+  type PostResult,
+  packIntoGroups,
   readProgress,
   sendParts,
-  share,
-  stoppedAt,
+  sizePerAlert,
   writeProgress,
 } from './parts.ts'
 
@@ -29,7 +29,7 @@ describe('sending in parts', () => {
     const sent: string[] = []
     const end = await sendParts(
       PARTS,
-      NOTHING_YET,
+      NO_PROGRESS,
       async (body, index) => {
         sent.push(`${index}${body}`)
         return { ok: true, id: body }
@@ -44,14 +44,14 @@ describe('sending in parts', () => {
   it('sending resumes at the part that failed', async () => {
     const end = await sendParts(
       PARTS,
-      NOTHING_YET,
-      async (body): Promise<Posted> => {
+      NO_PROGRESS,
+      async (body): Promise<PostResult> => {
         return body === 'b' ? refused('server-error', 'later', 'no') : { ok: true, id: body }
       },
       way(),
     )
     expect(end.progress).toEqual({ alerts: 2, ids: ['a'] })
-    const stopped = stoppedAt(end.stopped!, end.progress)
+    const stopped = failureWithProgress(end.stopped!, end.progress)
     const before = readProgress(stopped.progress)
     expect(before).toEqual(end.progress)
     const indexes: number[] = []
@@ -75,20 +75,20 @@ describe('sending in parts', () => {
         yield part
       }
     }
-    await sendParts(parts(), NOTHING_YET, async () => refused('server-error', 'later', 'no'), way())
+    await sendParts(parts(), NO_PROGRESS, async () => refused('server-error', 'later', 'no'), way())
     expect(made).toBe(1)
   })
 
   it('a short rate limit is waited out, and a long one is left to the outbox', async () => {
     const post = (restMs: number) => async (body: string) => ({ ok: true, id: body, restMs }) as const
-    expect(await sendParts(PARTS, NOTHING_YET, post(1), way())).toMatchObject({ progress: { alerts: 6 } })
-    const end = await sendParts(PARTS, NOTHING_YET, post(1234.5), way())
+    expect(await sendParts(PARTS, NO_PROGRESS, post(1), way())).toMatchObject({ progress: { alerts: 6 } })
+    const end = await sendParts(PARTS, NO_PROGRESS, post(1234.5), way())
     expect(end).toMatchObject({
       progress: { alerts: 2 },
       stopped: { code: 'rate-limited', advice: 'later', retryAfterMs: 1235, mayHaveArrived: false },
     })
     // There is no wait after the last part.
-    expect((await sendParts(PARTS.slice(2), NOTHING_YET, post(99_999), way())).stopped).toBeUndefined()
+    expect((await sendParts(PARTS.slice(2), NO_PROGRESS, post(99_999), way())).stopped).toBeUndefined()
   })
 
   it('no further post starts after the time limit or an abort', async () => {
@@ -97,16 +97,16 @@ describe('sending in parts', () => {
       now += 1001
       return { ok: true, id: body } as const
     }
-    const end = await sendParts(PARTS, NOTHING_YET, slow, way({ now: () => now }))
+    const end = await sendParts(PARTS, NO_PROGRESS, slow, way({ now: () => now }))
     expect(end).toMatchObject({ progress: { alerts: 2 }, stopped: { code: 'timeout', retryAfterMs: 0 } })
     const abort = new AbortController()
     const aborting = async (body: string) => {
       abort.abort()
       return { ok: true, id: body, restMs: body === 'b' ? 900 : 0 } as const
     }
-    const given = await sendParts(PARTS, NOTHING_YET, aborting, way({ signal: abort.signal }))
+    const given = await sendParts(PARTS, NO_PROGRESS, aborting, way({ signal: abort.signal }))
     expect(given).toMatchObject({ progress: { alerts: 2 }, stopped: { code: 'aborted' } })
-    const resting = await sendParts(PARTS.slice(1), NOTHING_YET, aborting, way({ signal: abort.signal }))
+    const resting = await sendParts(PARTS.slice(1), NO_PROGRESS, aborting, way({ signal: abort.signal }))
     expect(resting).toMatchObject({ progress: { alerts: 1 }, stopped: { code: 'aborted' } })
   })
 })
@@ -114,20 +114,20 @@ describe('sending in parts', () => {
 describe('progress', () => {
   it.each([undefined, '', '{', 'null', '[]', '{"alerts":-1,"ids":[]}', '{"alerts":1.5,"ids":[]}', '{"alerts":1}'])(
     'the invalid progress %j means that nothing was sent',
-    (text) => expect(readProgress(text)).toEqual(NOTHING_YET),
+    (text) => expect(readProgress(text)).toEqual(NO_PROGRESS),
   )
 
   it('progress is written only after a post was sent', () => {
-    expect(writeProgress(NOTHING_YET)).toBeUndefined()
+    expect(writeProgress(NO_PROGRESS)).toBeUndefined()
     const failure = refused('server-error', 'later', 'no')
-    expect(stoppedAt(failure, NOTHING_YET)).toEqual(failure)
+    expect(failureWithProgress(failure, NO_PROGRESS)).toEqual(failure)
     const some = { alerts: 1, ids: ['a'] }
-    expect(readProgress(stoppedAt(failure, some).progress)).toEqual(some)
-    expect(stoppedAt(refused('not-found', 'anew', 'gone'), some).progress).toBeUndefined()
+    expect(readProgress(failureWithProgress(failure, some).progress)).toEqual(some)
+    expect(failureWithProgress(refused('not-found', 'anew', 'gone'), some).progress).toBeUndefined()
   })
 
   it('a message without alerts is complete after one post', () => {
-    expect(isAllSent(NOTHING_YET, 0)).toBe(false)
+    expect(isAllSent(NO_PROGRESS, 0)).toBe(false)
     expect(isAllSent({ alerts: 0, ids: ['a'] }, 0)).toBe(true)
   })
 })
@@ -137,13 +137,13 @@ describe('packing', () => {
     const limits = { count: 4, size: 10, sizeOf: (size: number) => size }
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 12 })), (sizes) => {
-        const groups = [...packed(sizes, limits)]
+        const groups = [...packIntoGroups(sizes, limits)]
         expect(groups.flat()).toEqual(sizes)
         let from = 0
         for (const [index, group] of groups.entries()) {
           expect(group.length).toBeLessThanOrEqual(4)
           if (group.length > 1) expect(group.reduce((sum, size) => sum + size, 0)).toBeLessThanOrEqual(10)
-          expect([...packed(sizes.slice(from), limits)]).toEqual(groups.slice(index))
+          expect([...packIntoGroups(sizes.slice(from), limits)]).toEqual(groups.slice(index))
           from += group.length
         }
       }),
@@ -152,6 +152,6 @@ describe('packing', () => {
 
   it('the size per alert stays within its bounds', () => {
     const bounds = { total: 100, min: 10, max: 60 }
-    expect([0, 1, 2, 5, 1000].map((alerts) => share(alerts, bounds))).toEqual([60, 60, 50, 20, 10])
+    expect([0, 1, 2, 5, 1000].map((alerts) => sizePerAlert(alerts, bounds))).toEqual([60, 60, 50, 20, 10])
   })
 })

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isRecord, parseJson } from '../core/json.ts'
-import { spell } from '../core/phrase.ts'
+import { durationText } from '../core/phrase.ts'
 import type { SendOutcome } from '../ports/notifier.ts'
 import { refused } from './outcome.ts'
 
@@ -13,16 +13,16 @@ export type Part<Body> = { readonly alerts: number; readonly body: Body }
 /** The number of alerts that have been sent, and the ID of each post in order. */
 export type Progress = { readonly alerts: number; readonly ids: readonly string[] }
 
-export const NOTHING_YET: Progress = { alerts: 0, ids: [] }
+export const NO_PROGRESS: Progress = { alerts: 0, ids: [] }
 
 /** The result of one post. `restMs` is how long the service asks the client to wait before the next one. */
-export type Posted = { readonly ok: true; readonly id: string; readonly restMs?: number } | Refusal
+export type PostResult = { readonly ok: true; readonly id: string; readonly restMs?: number } | Refusal
 export type Refusal = Extract<SendOutcome, { ok: false }>
 
 /** A rate limit up to this long is waited out during delivery. The outbox reschedules the message for a longer one. */
-const SHORT_REST_MS = 1_000
+const MAX_INLINE_WAIT_MS = 1_000
 
-export type Way = {
+export type SendOptions = {
   /** The time limit after which no further post is started. */
   readonly withinMs: number
   readonly signal: AbortSignal
@@ -37,15 +37,16 @@ export type Way = {
 export async function sendParts<Body>(
   parts: Iterable<Part<Body>>,
   before: Progress,
-  post: (body: Body, index: number) => Promise<Posted>,
-  { withinMs, signal, now }: Way,
+  post: (body: Body, index: number) => Promise<PostResult>,
+  { withinMs, signal, now }: SendOptions,
 ): Promise<{ readonly progress: Progress; readonly stopped?: Refusal }> {
   const begunAt = now()
   let progress = before
   let restMs = 0
   for (const part of parts) {
     if (progress !== before) {
-      const stopped = (await rest(restMs, signal)) ?? (now() - begunAt > withinMs ? tooSlow() : undefined)
+      const stopped =
+        (await waitForRateLimit(restMs, signal)) ?? (now() - begunAt > withinMs ? slowServiceFailure() : undefined)
       if (stopped !== undefined) return { progress, stopped }
     }
     const posted = await post(part.body, progress.ids.length)
@@ -57,8 +58,8 @@ export async function sendParts<Body>(
 }
 
 /** Waits out a short rate limit. Returns a failure if the wait is too long or is cancelled. */
-export async function rest(restMs: number, signal: AbortSignal): Promise<Refusal | undefined> {
-  if (restMs > SHORT_REST_MS) return exhausted(restMs)
+export async function waitForRateLimit(restMs: number, signal: AbortSignal): Promise<Refusal | undefined> {
+  if (restMs > MAX_INLINE_WAIT_MS) return rateLimitFailure(restMs)
   try {
     if (restMs > 0) await sleep(restMs, undefined, { signal })
     else signal.throwIfAborted()
@@ -69,21 +70,21 @@ export async function rest(restMs: number, signal: AbortSignal): Promise<Refusal
 }
 
 /** Returns the failure for a post that is not attempted because the rate limit is exhausted. */
-function exhausted(restMs: number): Refusal {
+function rateLimitFailure(restMs: number): Refusal {
   const retryAfterMs = Math.ceil(restMs)
-  return refused('rate-limited', 'later', `rate-limited: the next post is allowed in ${spell(retryAfterMs)}`, {
+  return refused('rate-limited', 'later', `rate-limited: the next post is allowed in ${durationText(retryAfterMs)}`, {
     retryAfterMs,
   })
 }
 
-function tooSlow(): Refusal {
+function slowServiceFailure(): Refusal {
   return refused('timeout', 'later', 'the server is slow, so the remaining posts are sent in the next attempt', {
     retryAfterMs: 0,
   })
 }
 
 /** Packs consecutive items into as few groups as possible, and at least one. An oversized item gets its own group. */
-export function* packed<Item>(
+export function* packIntoGroups<Item>(
   items: Iterable<Item>,
   limits: { readonly count: number; readonly size: number; readonly sizeOf: (item: Item) => number },
 ): Generator<readonly Item[]> {
@@ -103,21 +104,21 @@ export function* packed<Item>(
 }
 
 /** Maps items lazily, so that only the alerts that are sent in this attempt are rendered. */
-export function* written<Item, Form>(items: readonly Item[], write: (item: Item) => Form): Generator<Form> {
+export function* mapLazily<Item, Form>(items: readonly Item[], write: (item: Item) => Form): Generator<Form> {
   for (const item of items) yield write(item)
 }
 
 /** Returns the size limit per alert that keeps a message with many alerts to a few posts. */
-export function share(alerts: number, { total, min, max }: Record<'total' | 'min' | 'max', number>): number {
+export function sizePerAlert(alerts: number, { total, min, max }: Record<'total' | 'min' | 'max', number>): number {
   return Math.max(min, Math.min(max, Math.floor(total / Math.max(1, alerts))))
 }
 
 /** Parses the output of `writeProgress`. Any other input means that nothing has been sent. */
 export function readProgress(text: string | undefined): Progress {
-  return progressIn(parseJson(text ?? '')) ?? NOTHING_YET
+  return parseProgress(parseJson(text ?? '')) ?? NO_PROGRESS
 }
 
-export function progressIn(found: unknown): Progress | undefined {
+export function parseProgress(found: unknown): Progress | undefined {
   if (!isRecord(found)) return undefined
   const { alerts, ids } = found
   if (!Number.isInteger(alerts) || (alerts as number) < 0 || !Array.isArray(ids)) return undefined
@@ -130,7 +131,7 @@ export function writeProgress(progress: Progress): string | undefined {
 }
 
 /** Attaches the progress to a failure, unless the message has to be sent again from the start. */
-export function stoppedAt(refusal: Refusal, progress: Progress): Refusal {
+export function failureWithProgress(refusal: Refusal, progress: Progress): Refusal {
   const written = refusal.advice === 'anew' ? undefined : writeProgress(progress)
   return written === undefined ? refusal : { ...refusal, progress: written }
 }

@@ -1,5 +1,5 @@
 import type { Message, MessageAlert } from '../ports/notifier.ts'
-import { cut, isMoment, plainText, titleLine } from './wording.ts'
+import { isValidTimestamp, plainText, titleLine, truncate } from './wording.ts'
 
 /** The payload version. Fields may be added within a version, so consumers should ignore unknown fields. */
 export const PAYLOAD_VERSION = '1'
@@ -42,7 +42,7 @@ function payloadOf(message: Message, short: boolean): object {
     sender,
     createdAt: timeOf(createdMs),
     title: titleLine(message),
-    text: short ? cut(text, SHORT_TEXT) : text,
+    text: short ? truncate(text, SHORT_TEXT) : text,
     late,
     alerts: message.alerts.map((alert) => alertOf(alert, short)),
   }
@@ -50,7 +50,7 @@ function payloadOf(message: Message, short: boolean): object {
 
 function alertOf(alert: MessageAlert, short: boolean): object {
   const { fingerprint, event, status, severity, folded, pageUrl, runbookUrl, link, acknowledgedBy } = alert
-  const line = (text: string) => (short ? cut(text, SHORT_LINE) : text)
+  const line = (text: string) => (short ? truncate(text, SHORT_LINE) : text)
   const annotations = Object.fromEntries(
     Object.entries(alert.annotations).map(([name, value]) => [name.toWellFormed(), value]),
   )
@@ -76,5 +76,5 @@ function alertOf(alert: MessageAlert, short: boolean): object {
 }
 
 function timeOf(ms: number | undefined): string | undefined {
-  return ms !== undefined && isMoment(ms) ? new Date(ms).toISOString() : undefined
+  return ms !== undefined && isValidTimestamp(ms) ? new Date(ms).toISOString() : undefined
 }

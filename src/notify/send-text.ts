@@ -1,5 +1,5 @@
 import type { SendOutcome, SendRequest } from '../ports/notifier.ts'
-import { isAllSent, type Posted, readProgress, sendParts, stoppedAt } from './parts.ts'
+import { failureWithProgress, isAllSent, type PostResult, readProgress, sendParts } from './parts.ts'
 import { type TextLimits, type TextPart, textParts } from './text-parts.ts'
 
 /**
@@ -10,13 +10,13 @@ export async function sendText(
   { message, progress }: SendRequest,
   limits: TextLimits,
   way: { readonly withinMs: number; readonly signal: AbortSignal },
-  post: (part: TextPart) => Promise<Posted>,
+  post: (part: TextPart) => Promise<PostResult>,
 ): Promise<SendOutcome> {
   let done = readProgress(progress)
   if (!isAllSent(done, message.alerts.length)) {
     const parts = textParts(message, limits, done.alerts).map((part) => ({ alerts: part.alerts.length, body: part }))
     const end = await sendParts(parts, done, post, { ...way, now: () => performance.now() })
-    if (end.stopped !== undefined) return stoppedAt(end.stopped, end.progress)
+    if (end.stopped !== undefined) return failureWithProgress(end.stopped, end.progress)
     done = end.progress
   }
   return { ok: true, ref: done.ids.at(-1) }

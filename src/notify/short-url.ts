@@ -36,16 +36,16 @@ export function optionsOf(
   return {
     get,
     all: (name) => given.get(name) ?? [],
-    isYes: (name, usual) => yesOrNo(get(name) ?? (usual ? 'yes' : 'no')),
+    isYes: (name, usual) => parseYesNo(get(name) ?? (usual ? 'yes' : 'no')),
   }
 }
 
-export function yesOrNo(text: string): boolean | undefined {
+export function parseYesNo(text: string): boolean | undefined {
   const word = text.toLowerCase()
   return YES.has(word) || (NO.has(word) ? false : undefined)
 }
 
 /** Returns the failure for an invalid short URL. The sentence must not quote any part of the URL. */
-export function wrong(sentence: string): Failure {
+export function invalidShortUrl(sentence: string): Failure {
   return { ok: false, sentence }
 }

@@ -1,6 +1,6 @@
 import type { Message, MessageAlert } from '../ports/notifier.ts'
-import { asItIs, longestBeginning } from './fit.ts'
-import { alertLines, isAllInTitle, mark, oneLine, titleLine } from './wording.ts'
+import { escapeAndTruncate, noEscape } from './fit.ts'
+import { alertLines, isAllInTitle, oneLine, severityLabel, titleLine } from './wording.ts'
 
 /**
  * The size limits of one post. `size` measures text as the channel does. It must be monotonic and at least the text's
@@ -24,9 +24,9 @@ export type TextPart = {
 /** If the alerts do not fit in one post, they are shortened to fit in about this many. */
 const TARGET_MESSAGES = 2
 /** An alert is never shortened below this size, so that its summary stays readable. */
-const MIN_OF_AN_ALERT = 200
+const MIN_ALERT_SIZE = 200
 /** A line is dropped rather than truncated below this size. */
-const MIN_OF_A_LINE = 20
+const MIN_LINE_SIZE = 20
 const GAP = '\n\n'
 
 /**
@@ -39,7 +39,7 @@ export function textParts(message: Message, limits: TextLimits, from = 0): reado
   const footer = cutTo(oneLine(`— ${message.sender}`), Math.floor(maxText / 8), size)
   const late = cutTo(oneLine(message.late ?? ''), Math.floor(maxText / 4), size)
   const room = maxText - size(footer) - size(GAP)
-  const blocks = shortened(message, room - size(late) - size(GAP), size).slice(from)
+  const blocks = renderAlertBlocks(message, room - size(late) - size(GAP), size).slice(from)
   const parts: TextPart[] = []
   let first = from
   let texts = late === '' || from > 0 ? [] : [late]
@@ -59,20 +59,20 @@ export function textParts(message: Message, limits: TextLimits, from = 0): reado
 }
 
 /** Renders each alert as a block of lines that fits in one post. */
-function shortened(message: Message, room: number, size: TextLimits['size']): string[] {
+function renderAlertBlocks(message: Message, room: number, size: TextLimits['size']): string[] {
   const blocks = message.alerts.map((alert) => linesOf(alert, message))
   const total = blocks.reduce((sum, lines) => sum + size(lines.join('\n')) + size(GAP), 0)
   const share = Math.floor((room * TARGET_MESSAGES) / Math.max(1, blocks.length)) - size(GAP)
-  const max = total <= room ? room : Math.min(room, Math.max(MIN_OF_AN_ALERT, share))
-  return blocks.map((lines) => fitted(lines, max, size))
+  const max = total <= room ? room : Math.min(room, Math.max(MIN_ALERT_SIZE, share))
+  return blocks.map((lines) => fitLines(lines, max, size))
 }
 
-function fitted(lines: readonly string[], max: number, size: TextLimits['size']): string {
+function fitLines(lines: readonly string[], max: number, size: TextLimits['size']): string {
   let text = ''
   for (const line of lines) {
     const whole = text === '' ? line : `${text}\n${line}`
     if (size(whole) > max) {
-      const readable = text === '' || max - size(`${text}\n`) >= MIN_OF_A_LINE
+      const readable = text === '' || max - size(`${text}\n`) >= MIN_LINE_SIZE
       return readable ? cutTo(whole, max, size) : text
     }
     text = whole
@@ -82,7 +82,7 @@ function fitted(lines: readonly string[], max: number, size: TextLimits['size'])
 
 function linesOf(alert: MessageAlert, message: Message): string[] {
   const lines = alertLines(alert, message)
-  return isAllInTitle(message) ? lines : [oneLine(`${mark(alert)} ${alert.summary}`), ...lines]
+  return isAllInTitle(message) ? lines : [oneLine(`${severityLabel(alert)} ${alert.summary}`), ...lines]
 }
 
 function titleOf(message: Message, first: number, next: number, { maxTitle, size }: TextLimits): string {
@@ -92,5 +92,5 @@ function titleOf(message: Message, first: number, next: number, { maxTitle, size
 }
 
 function cutTo(text: string, max: number, size: TextLimits['size']): string {
-  return longestBeginning(text, max, asItIs, size)
+  return escapeAndTruncate(text, max, noEscape, size)
 }

@@ -1,28 +1,40 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
-import { alertLines, clock, cut, cutBytes, isAllInTitle, oneLine, plainText, times, titleLine } from './wording.ts'
+import {
+  alertLines,
+  formatAlertTimes,
+  formatTime,
+  isAllInTitle,
+  oneLine,
+  plainText,
+  titleLine,
+  truncate,
+  truncateBytes,
+} from './wording.ts'
 
 const TEN_PAST_TWO = Date.UTC(2026, 2, 1, 2, 10)
 
 describe('the time of a message', () => {
   it("a time is shown in the message's zone and marked if it is UTC", () => {
-    expect(clock(TEN_PAST_TWO, undefined)).toBe('2026-03-01 02:10 UTC')
-    expect(clock(TEN_PAST_TWO, 'Europe/Berlin')).toBe('2026-03-01 03:10')
-    expect(clock(TEN_PAST_TWO, 'Mars/Olympus')).toBe('2026-03-01 02:10 UTC')
+    expect(formatTime(TEN_PAST_TWO, undefined)).toBe('2026-03-01 02:10 UTC')
+    expect(formatTime(TEN_PAST_TWO, 'Europe/Berlin')).toBe('2026-03-01 03:10')
+    expect(formatTime(TEN_PAST_TWO, 'Mars/Olympus')).toBe('2026-03-01 02:10 UTC')
   })
 
   it.each([Number.NaN, Number.POSITIVE_INFINITY, -1, 8.64e15])('the timestamp %s is shown as unknown', (ms) => {
-    expect(clock(ms, undefined)).toBe('at an unknown time')
+    expect(formatTime(ms, undefined)).toBe('at an unknown time')
   })
 
   it('an alert shows when it fired and when it resolved', () => {
     const alert = sampleAlert({ startsMs: TEN_PAST_TWO })
-    expect(times(alert, undefined)).toBe('fired 2026-03-01 02:10 UTC')
-    expect(times({ ...alert, event: 'reminder' }, undefined)).toBe('fired 2026-03-01 02:10 UTC, still firing')
-    expect(times({ ...alert, status: 'notice' }, undefined)).toBe('at 2026-03-01 02:10 UTC')
+    expect(formatAlertTimes(alert, undefined)).toBe('fired 2026-03-01 02:10 UTC')
+    expect(formatAlertTimes({ ...alert, event: 'reminder' }, undefined)).toBe(
+      'fired 2026-03-01 02:10 UTC, still firing',
+    )
+    expect(formatAlertTimes({ ...alert, status: 'notice' }, undefined)).toBe('at 2026-03-01 02:10 UTC')
     const endsMs = TEN_PAST_TWO + 15 * 60_000
-    expect(times({ ...alert, status: 'resolved', endsMs }, undefined)).toBe(
+    expect(formatAlertTimes({ ...alert, status: 'resolved', endsMs }, undefined)).toBe(
       'fired 2026-03-01 02:10 UTC, resolved 2026-03-01 02:25 UTC (after 15 min)',
     )
   })
@@ -41,15 +53,15 @@ describe('untrusted text', () => {
   })
 
   it('text is truncated at a character boundary', () => {
-    expect(cut('abcdef', 6)).toBe('abcdef')
-    expect(cut('abcdefg', 6)).toBe('abcde…')
-    expect(cut('abcd🔥🔥', 6)).toBe('abcd…')
-    expect(cutBytes('ääää', 8)).toBe('ääää')
-    expect(cutBytes('äääää', 8)).toBe('ää…')
+    expect(truncate('abcdef', 6)).toBe('abcdef')
+    expect(truncate('abcdefg', 6)).toBe('abcde…')
+    expect(truncate('abcd🔥🔥', 6)).toBe('abcd…')
+    expect(truncateBytes('ääää', 8)).toBe('ääää')
+    expect(truncateBytes('äääää', 8)).toBe('ää…')
     fc.assert(
       fc.property(fc.string({ unit: 'binary' }), fc.integer({ min: 1, max: 20 }), (text, max) => {
-        expect(cut(text, max).length).toBeLessThanOrEqual(max)
-        expect(Buffer.byteLength(cutBytes(text.toWellFormed(), max + 2))).toBeLessThanOrEqual(max + 2)
+        expect(truncate(text, max).length).toBeLessThanOrEqual(max)
+        expect(Buffer.byteLength(truncateBytes(text.toWellFormed(), max + 2))).toBeLessThanOrEqual(max + 2)
       }),
     )
   })

@@ -1,5 +1,5 @@
 import type { AlertSeverity } from '../core/alert-catalog/types.ts'
-import { spell } from '../core/phrase.ts'
+import { durationText } from '../core/phrase.ts'
 import type { Message, MessageAlert } from '../ports/notifier.ts'
 
 /** The severity emoji work in every channel. The colours are used only by rich formats. */
@@ -17,27 +17,27 @@ export function heading(of: Pick<Message, 'kind' | 'status' | 'severity'>): stri
   if (of.kind === 'drill') return '🧪 DRILL'
   if (of.kind === 'test') return '🧪 TEST'
   if (of.kind === 'digest') return '🌅 DIGEST'
-  return mark(of)
+  return severityLabel(of)
 }
 
-export function mark({ status, severity }: Pick<MessageAlert, 'status' | 'severity'>): string {
+export function severityLabel({ status, severity }: Pick<MessageAlert, 'status' | 'severity'>): string {
   return status === 'resolved' ? '✅ RESOLVED' : `${MARKS[severity]} ${severity.toUpperCase()}`
 }
 
 /** Returns the title of a message as one line of at most `max` characters. */
 export function titleLine(message: Message, max = 250): string {
-  return cut(oneLine(`${heading(message)} ${message.title}`), max)
+  return truncate(oneLine(`${heading(message)} ${message.title}`), max)
 }
 
 /** Renders an alert's times, description, timeline and links as plain lines. Each channel escapes the lines itself. */
 export function alertLines(alert: MessageAlert, message: Pick<Message, 'timeZone' | 'createdMs'>): string[] {
   const { timeZone } = message
-  const lines = [times(alert, timeZone)]
+  const lines = [formatAlertTimes(alert, timeZone)]
   if (alert.description !== '' && alert.description !== alert.summary) lines.push(alert.description)
   if (alert.acknowledgedBy !== undefined) lines.push(`Acknowledged by ${alert.acknowledgedBy}.`)
   if (alert.folded > 0)
     lines.push(`${alert.folded} more ${alert.folded === 1 ? 'alert is' : 'alerts are'} inhibited by this one.`)
-  for (const { atMs, sentence } of alert.timeline) lines.push(`${clock(atMs, timeZone)} ${sentence}`)
+  for (const { atMs, sentence } of alert.timeline) lines.push(`${formatTime(atMs, timeZone)} ${sentence}`)
   if (alert.pageUrl !== undefined) lines.push(`Open: ${alert.pageUrl}`)
   if (alert.runbookUrl !== undefined) lines.push(`Runbook: ${alert.runbookUrl}`)
   if (alert.link !== undefined) lines.push(`Source: ${alert.link}`)
@@ -45,12 +45,12 @@ export function alertLines(alert: MessageAlert, message: Pick<Message, 'timeZone
 }
 
 /** Formats the times of an alert, for example `fired 02:10, resolved 02:25 (after 15 min)`. */
-export function times(alert: MessageAlert, timeZone: string | undefined): string {
+export function formatAlertTimes(alert: MessageAlert, timeZone: string | undefined): string {
   const { status, startsMs, endsMs } = alert
-  if (status === 'notice') return `at ${clock(startsMs, timeZone)}`
-  const fired = `fired ${clock(startsMs, timeZone)}`
+  if (status === 'notice') return `at ${formatTime(startsMs, timeZone)}`
+  const fired = `fired ${formatTime(startsMs, timeZone)}`
   if (status === 'firing' || endsMs === undefined) return alert.event === 'reminder' ? `${fired}, still firing` : fired
-  return `${fired}, resolved ${clock(endsMs, timeZone)} (after ${spell(endsMs - startsMs)})`
+  return `${fired}, resolved ${formatTime(endsMs, timeZone)} (after ${durationText(endsMs - startsMs)})`
 }
 
 /** Renders the whole message as plain text without its title. Every channel can send this form. */
@@ -59,7 +59,7 @@ export function plainText(message: Message): string {
   if (message.late !== undefined) parts.push(oneLine(message.late))
   for (const alert of message.alerts) {
     // The summary of a single alert is already in the title.
-    const head = message.alerts.length === 1 ? [] : [oneLine(`${mark(alert)} ${alert.summary}`)]
+    const head = message.alerts.length === 1 ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
     parts.push([...head, ...alertLines(alert, message)].join('\n'))
   }
   return parts.join('\n\n')
@@ -68,14 +68,14 @@ export function plainText(message: Message): string {
 /**
  * Formats a time as `2026-03-01 02:10` in the given zone. If the zone is missing or unknown, it uses and appends `UTC`.
  */
-export function clock(ms: number, timeZone: string | undefined): string {
-  if (!isMoment(ms)) return 'at an unknown time'
+export function formatTime(ms: number, timeZone: string | undefined): string {
+  if (!isValidTimestamp(ms)) return 'at an unknown time'
   const format = timeZone === undefined ? undefined : formatFor(timeZone)
   return format?.format(ms) ?? `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 }
 
 /** Reports whether a timestamp is between 1970 and the year 9999. Times come from other machines and may be wrong. */
-export function isMoment(ms: number): boolean {
+export function isValidTimestamp(ms: number): boolean {
   return ms >= 0 && ms < 253_402_300_800_000
 }
 
@@ -120,7 +120,7 @@ export function isAllInTitle(message: Message): boolean {
 }
 
 /** Truncates the text to `max` UTF-16 code units, ending with an ellipsis. It never splits a surrogate pair. */
-export function cut(text: string, max: number): string {
+export function truncate(text: string, max: number): string {
   if (text.length <= max) return text
   let end = Math.max(0, max - 1)
   const last = text.charCodeAt(end - 1)
@@ -129,7 +129,7 @@ export function cut(text: string, max: number): string {
 }
 
 /** Truncates the text to `max` bytes of UTF-8, ending with an ellipsis. */
-export function cutBytes(text: string, max: number): string {
+export function truncateBytes(text: string, max: number): string {
   if (Buffer.byteLength(text) <= max) return text
   const bytes = Buffer.from(text).subarray(0, Math.max(0, max - 3))
   // A partial character at the end decodes to U+FFFD.

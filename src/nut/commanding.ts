@@ -8,7 +8,7 @@ const TRACK_EVERY_MS = 500
 const TRACK_LIMIT_MS = 15_000
 
 /** Runs `ask` on a new connection and closes the connection afterwards. */
-async function asking<T>(
+async function withConnection<T>(
   unit: NutUnit,
   timeoutMs: number,
   ask: (connection: NutConnection) => Promise<NutOutcome<T>>,
@@ -21,7 +21,7 @@ async function asking<T>(
 }
 
 export function listCommands(unit: NutUnit, timeoutMs: number): Promise<NutOutcome<readonly string[]>> {
-  return asking(unit, timeoutMs, async (connection) => {
+  return withConnection(unit, timeoutMs, async (connection) => {
     const rows = await connection.list('CMD', unit.upsName)
     return rows.ok ? { ok: true, value: rows.value.map(([, , name = '']) => name) } : rows
   })
@@ -31,7 +31,7 @@ export function listCommands(unit: NutUnit, timeoutMs: number): Promise<NutOutco
  * Runs an instant command and tracks it until the driver accepts it, because upsd only confirms that it forwarded it.
  */
 export function runCommand(unit: NutUnit, command: string, clock: Clock, timeoutMs: number): Promise<UpsAnswer> {
-  return tracked(unit, ['INSTCMD', unit.upsName, command], command, clock, timeoutMs)
+  return sendTracked(unit, ['INSTCMD', unit.upsName, command], command, clock, timeoutMs)
 }
 
 /** Sets a writable variable such as `battery.charge.low`, and tracks the change until the driver accepts it. */
@@ -42,7 +42,7 @@ export function setVariable(
   timeoutMs: number,
 ): Promise<UpsAnswer> {
   const words = ['SET', 'VAR', unit.upsName, variable, value]
-  return tracked(unit, words, `${variable} = ${value}`, clock, timeoutMs)
+  return sendTracked(unit, words, `${variable} = ${value}`, clock, timeoutMs)
 }
 
 /**
@@ -50,7 +50,7 @@ export function setVariable(
  * MASTER.
  */
 export async function forceShutdown(unit: NutUnit, timeoutMs: number): Promise<UpsAnswer> {
-  const outcome = await asking(unit, timeoutMs, async (connection) => {
+  const outcome = await withConnection(unit, timeoutMs, async (connection) => {
     const primary = await connection.ask('PRIMARY', unit.upsName)
     const isOld = !primary.ok && primary.code === 'not-supported'
     const granted = isOld ? await connection.ask('MASTER', unit.upsName) : primary
@@ -64,19 +64,19 @@ export async function forceShutdown(unit: NutUnit, timeoutMs: number): Promise<U
   }
 }
 
-async function tracked(
+async function sendTracked(
   unit: NutUnit,
   words: readonly string[],
   what: string,
   clock: Clock,
   timeoutMs: number,
 ): Promise<UpsAnswer> {
-  const outcome = await asking(unit, timeoutMs, async (connection): Promise<NutOutcome<string>> => {
+  const outcome = await withConnection(unit, timeoutMs, async (connection): Promise<NutOutcome<string>> => {
     const isTracked = await connection.ask('SET', 'TRACKING', 'ON')
     const sent = await connection.ask(...words)
     if (!sent.ok) return sent
     const id = isTracked.ok && sent.value[1] === 'TRACKING' ? sent.value[2] : undefined
-    return id === undefined ? { ok: true, value: 'SENT' } : follow(connection, id, clock)
+    return id === undefined ? { ok: true, value: 'SENT' } : pollTracking(connection, id, clock)
   })
   if (!outcome.ok) return outcome
   if (outcome.value === 'SUCCESS') return { ok: true, code: 'done', sentence: `${unit.name} accepted ${what}.` }
@@ -86,7 +86,7 @@ async function tracked(
   return { ok: false, code: 'refused', sentence: `${unit.name} rejected ${what}: ${outcome.value}.` }
 }
 
-async function follow(connection: NutConnection, id: string, clock: Clock): Promise<NutOutcome<string>> {
+async function pollTracking(connection: NutConnection, id: string, clock: Clock): Promise<NutOutcome<string>> {
   const until = clock.now().monoMs + TRACK_LIMIT_MS
   for (;;) {
     const reported = await connection.ask('GET', 'TRACKING', id)

@@ -3,12 +3,12 @@ import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { failure } from '../core/result.ts'
 import { loadPin } from '../tls/pinning.ts'
-import { errorOf, Lines, lineOf, type NutOutcome, wordsOf } from './protocol.ts'
+import { errorOf, LineSplitter, lineOf, type NutOutcome, splitWords } from './protocol.ts'
 import { type NutUnit, serverOf } from './settings.ts'
 
 const MAX_ROWS = 10_000
 
-type Waiting = {
+type PendingRequest = {
   readonly isList: boolean
   readonly rows: (readonly string[])[]
   readonly end: (outcome: NutOutcome<readonly (readonly string[])[]>) => void
@@ -22,8 +22,8 @@ export class NutConnection {
   readonly #signal: AbortSignal | undefined
   readonly #abort = () => this.close()
   #socket: Socket
-  #lines = new Lines()
-  #waiting: Waiting | undefined
+  #lines = new LineSplitter()
+  #waiting: PendingRequest | undefined
   #queue: Promise<unknown> = Promise.resolve()
   #ended: NutOutcome<never> | undefined
 
@@ -43,7 +43,7 @@ export class NutConnection {
    */
   static async open(unit: NutUnit, timeoutMs: number, signal?: AbortSignal): Promise<NutOutcome<NutConnection>> {
     const server = serverOf(unit)
-    const socket = await connected(unit, timeoutMs, signal)
+    const socket = await connectSocket(unit, timeoutMs, signal)
     if (typeof socket === 'string') return failure('unreachable', `upsd at ${server} ${socket}.`)
     const connection = new NutConnection(socket, server, timeoutMs, signal)
     const begun = await connection.#begin(unit)
@@ -83,7 +83,7 @@ export class NutConnection {
       const timer = setTimeout(() => {
         this.#end(failure('timeout', `upsd at ${this.server} did not respond to ${words[0]} in time.`))
       }, this.#timeoutMs)
-      const end: Waiting['end'] = (outcome) => {
+      const end: PendingRequest['end'] = (outcome) => {
         clearTimeout(timer)
         this.#waiting = undefined
         resolve(outcome)
@@ -95,7 +95,7 @@ export class NutConnection {
 
   async #begin(unit: NutUnit): Promise<NutOutcome<void>> {
     if (unit.tls !== undefined) {
-      const secured = await this.#secure(unit)
+      const secured = await this.#startTls(unit)
       if (!secured.ok) return secured
     }
     if (unit.username === undefined || unit.password === undefined) return { ok: true, value: undefined }
@@ -110,7 +110,7 @@ export class NutConnection {
     return said.ok ? { ok: true, value: undefined } : said
   }
 
-  async #secure({ tls, host }: NutUnit): Promise<NutOutcome<void>> {
+  async #startTls({ tls, host }: NutUnit): Promise<NutOutcome<void>> {
     const loaded = loadPin(tls ?? { verify: false })
     if (!loaded.ok) return failure('tls', `upsd at ${this.server} cannot be checked: ${loaded.sentence}.`)
     const started = await this.ask('STARTTLS')
@@ -133,7 +133,7 @@ export class NutConnection {
         if (refusal !== undefined) return end(failure('tls', `upsd at ${this.server} is not trusted: ${refusal}.`))
         socket.removeAllListeners('error')
         // Any plaintext that was buffered after the STARTTLS response is unauthenticated and must be discarded.
-        this.#lines = new Lines()
+        this.#lines = new LineSplitter()
         this.#socket = socket
         this.#listen(socket)
         end({ ok: true, value: undefined })
@@ -143,31 +143,31 @@ export class NutConnection {
 
   #listen(socket: Socket): void {
     socket.setEncoding('utf8')
-    socket.on('data', (chunk) => this.#take(String(chunk)))
+    socket.on('data', (chunk) => this.#onData(String(chunk)))
     socket.on('error', (error) => this.#end(failure('unreachable', `upsd at ${this.server}: ${error.message}.`)))
     socket.on('close', () => this.#end(failure('unreachable', `upsd at ${this.server} closed the connection.`)))
   }
 
-  #take(chunk: string): void {
+  #onData(chunk: string): void {
     const lines = this.#lines.take(chunk)
-    if (lines === undefined) return this.#broken()
-    for (const line of lines) this.#takeLine(line)
+    if (lines === undefined) return this.#failProtocol()
+    for (const line of lines) this.#onLine(line)
   }
 
-  #takeLine(line: string): void {
+  #onLine(line: string): void {
     const waiting = this.#waiting
     if (line === '' || waiting === undefined) return
-    const words = wordsOf(line)
-    if (words === undefined || words.length === 0) return this.#broken()
+    const words = splitWords(line)
+    if (words === undefined || words.length === 0) return this.#failProtocol()
     if (words[0] === 'ERR') return waiting.end(errorOf(this.server, words))
     if (!waiting.isList) return waiting.end({ ok: true, value: [words] })
     if (words[0] === 'BEGIN') return
     if (words[0] === 'END') return waiting.end({ ok: true, value: waiting.rows })
-    if (waiting.rows.length >= MAX_ROWS) return this.#broken()
+    if (waiting.rows.length >= MAX_ROWS) return this.#failProtocol()
     waiting.rows.push(words)
   }
 
-  #broken(): void {
+  #failProtocol(): void {
     this.#end(failure('broken', `The server at ${this.server} is not upsd.`))
   }
 
@@ -186,7 +186,11 @@ export class NutConnection {
 }
 
 /** Opens a TCP connection. Returns the socket, or the reason for the failure. */
-async function connected({ host, port }: NutUnit, timeoutMs: number, signal?: AbortSignal): Promise<Socket | string> {
+async function connectSocket(
+  { host, port }: NutUnit,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<Socket | string> {
   const socket = connect({ host, port, noDelay: true })
   const late = new Error('did not accept the connection in time')
   const timer = setTimeout(() => socket.destroy(late), timeoutMs)

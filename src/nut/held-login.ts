@@ -3,8 +3,8 @@ import { NutConnection } from './connection.ts'
 import type { NutUnit } from './settings.ts'
 
 /** upsd disconnects a client that is idle for a minute. */
-const SAY_EVERY_MS = 20_000
-const AGAIN_MS = 10_000
+const KEEPALIVE_INTERVAL_MS = 20_000
+const RECONNECT_DELAY_MS = 10_000
 
 /** The state of a login. `refused` holds the reason if upsd rejected it. */
 export type LoginState = { readonly held: boolean; readonly refused?: string }
@@ -42,7 +42,7 @@ export class HeldLogin {
         opened.value.close()
       }
       if (!opened.ok) this.#state = { held: false }
-      await clock.sleep(AGAIN_MS, signal)
+      await clock.sleep(RECONNECT_DELAY_MS, signal)
     }
   }
 
@@ -53,7 +53,7 @@ export class HeldLogin {
     if (login.ok) this.#state = { held: true }
     else this.#state = { held: false, ...(connection.closed ? {} : { refused: login.sentence }) }
     while (login.ok && !connection.closed && !signal.aborted) {
-      await clock.sleep(SAY_EVERY_MS, signal)
+      await clock.sleep(KEEPALIVE_INTERVAL_MS, signal)
       if (!signal.aborted) await connection.ask('GET', 'NUMLOGINS', upsName)
     }
     if (login.ok && !connection.closed) await connection.ask('LOGOUT')

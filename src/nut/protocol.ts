@@ -14,7 +14,7 @@ function quoted(word: string): string {
 }
 
 /** Splits a response line into words. Returns undefined if a quote is unterminated or the line exceeds the limits. */
-export function wordsOf(line: string): readonly string[] | undefined {
+export function splitWords(line: string): readonly string[] | undefined {
   const words: string[] = []
   let at = 0
   while (at < line.length) {
@@ -56,7 +56,7 @@ function quotedWord(line: string, from: number): Word | undefined {
 const MAX_LINE_CHARACTERS = 64 * 1024
 
 /** Splits a stream of chunks into lines. It returns undefined if a line is too long to come from upsd. */
-export class Lines {
+export class LineSplitter {
   #rest = ''
 
   take(chunk: string): readonly string[] | undefined {
@@ -83,7 +83,7 @@ export type NutFailure =
 
 export type NutOutcome<T> = Result<{ value: T }, CodedFailure<NutFailure>>
 
-const BY_WORD: Readonly<Record<string, readonly [NutFailure, string]>> = {
+const FAILURES_BY_ERROR: Readonly<Record<string, readonly [NutFailure, string]>> = {
   'ACCESS-DENIED': ['access-denied', 'refuses the user or the password, or the user lacks permission'],
   'USERNAME-REQUIRED': ['access-denied', 'requires a user'],
   'PASSWORD-REQUIRED': ['access-denied', 'requires a password'],
@@ -103,6 +103,6 @@ const BY_WORD: Readonly<Record<string, readonly [NutFailure, string]>> = {
 /** Converts an error response such as `ERR ACCESS-DENIED` to a failure. */
 export function errorOf(server: string, words: readonly string[]): NutOutcome<never> {
   const word = words[1] ?? 'UNKNOWN'
-  const [code, what] = BY_WORD[word] ?? (['refused', `returned the error ${word.slice(0, 60)}`] as const)
+  const [code, what] = FAILURES_BY_ERROR[word] ?? (['refused', `returned the error ${word.slice(0, 60)}`] as const)
   return failure(code, `upsd at ${server} ${what}.`)
 }

@@ -1,10 +1,10 @@
-import type { UpsHearing, UpsReading } from '../core/state/features/ups-site.ts'
+import type { UpsPollOutcome, UpsReading } from '../core/state/features/ups-site.ts'
 import type { NutFailure } from './protocol.ts'
 
 /** The variables of one UPS, keyed by names such as `ups.status`. */
 export type NutVariables = Readonly<Record<string, string>>
 
-const HEARINGS: Readonly<Record<NutFailure, UpsHearing>> = {
+const POLL_STATUS_BY_FAILURE: Readonly<Record<NutFailure, UpsPollOutcome>> = {
   unreachable: 'unreachable',
   timeout: 'unreachable',
   tls: 'refused',
@@ -17,12 +17,12 @@ const HEARINGS: Readonly<Record<NutFailure, UpsHearing>> = {
   refused: 'broken',
 }
 
-export function hearingOf(code: NutFailure): UpsHearing {
-  return HEARINGS[code]
+export function pollStatusOf(code: NutFailure): UpsPollOutcome {
+  return POLL_STATUS_BY_FAILURE[code]
 }
 
 /** One old driver (metasys) reports bypass as `BY`. */
-const SAME: Readonly<Record<string, string>> = { BY: 'BYPASS' }
+const STATUS_ALIASES: Readonly<Record<string, string>> = { BY: 'BYPASS' }
 const MAX_TEXT = 200
 
 /** Builds a reading from the variables of a UPS. Numbers that cannot be parsed are omitted. */
@@ -35,28 +35,28 @@ export function readingOf(
     .toUpperCase()
     .split(/\s+/)
     .filter((token) => token !== '' && token !== 'WAIT')
-    .map((token) => SAME[token] ?? token)
+    .map((token) => STATUS_ALIASES[token] ?? token)
   // upsd reports WAIT until the driver has connected. A driver that cannot read its UPS leaves the status empty.
   if (tokens.length === 0 || (/\bWAIT\b/i.test(status) && !tokens.includes('OL') && !tokens.includes('OB'))) {
     return { ...base, hearing: 'waiting', status: [], sentence: 'Its driver has not reported a status yet.' }
   }
-  const nominalWatts = amount(variables['ups.realpower.nominal'], WATTS)
-  const loadPercent = amount(variables['ups.load'], PERCENT)
-  const reported = amount(variables['ups.realpower'], WATTS)
-  const reckoned =
+  const nominalWatts = parseQuantity(variables['ups.realpower.nominal'], WATTS)
+  const loadPercent = parseQuantity(variables['ups.load'], PERCENT)
+  const reported = parseQuantity(variables['ups.realpower'], WATTS)
+  const estimated =
     nominalWatts === undefined || loadPercent === undefined ? undefined : (nominalWatts * loadPercent) / 100
   return {
     ...base,
     hearing: 'heard',
     status: tokens,
-    chargePercent: amount(variables['battery.charge'], PERCENT),
-    lowChargePercent: amount(variables['battery.charge.low'], PERCENT),
+    chargePercent: parseQuantity(variables['battery.charge'], PERCENT),
+    lowChargePercent: parseQuantity(variables['battery.charge.low'], PERCENT),
     runtimeMs: runtime(variables['battery.runtime']),
     lowRuntimeMs: runtime(variables['battery.runtime.low']),
     loadPercent,
-    watts: reported ?? reckoned,
+    watts: reported ?? estimated,
     nominalWatts,
-    inputVolts: amount(variables['input.voltage'], VOLTS),
+    inputVolts: parseQuantity(variables['input.voltage'], VOLTS),
     model: variables['device.model'] ?? variables['ups.model'],
     alarm: text(variables['ups.alarm']),
     testFailed: failedTest(variables['ups.test.result']),
@@ -91,18 +91,18 @@ const TIME: Units = {
  * on the UPS's text with a unit or a decimal comma. A negative value or text such as `N/A` means that it is
  * unavailable.
  */
-function amount(said: string | undefined, units: Units): number | undefined {
+function parseQuantity(said: string | undefined, units: Units): number | undefined {
   const [, number = '', unit = ''] = /^\s*\+?(\d+(?:[.,]\d+)?)\s*([a-z%]*)\.?\s*$/i.exec(said ?? '') ?? []
   const factor = units[unit.toLowerCase()]
   return number === '' || factor === undefined ? undefined : Number(number.replace(',', '.')) * factor
 }
 
 /** Some UPSes report a runtime of 65,535 s, the 16-bit maximum, if the load is too low for an estimate. */
-const ENDLESS_MS = 65_535_000
+const RUNTIME_UNKNOWN_MS = 65_535_000
 
 function runtime(said: string | undefined): number | undefined {
-  const ms = amount(said, TIME)
-  return ms === undefined || ms >= ENDLESS_MS ? undefined : Math.round(ms)
+  const ms = parseQuantity(said, TIME)
+  return ms === undefined || ms >= RUNTIME_UNKNOWN_MS ? undefined : Math.round(ms)
 }
 
 /** APC's two-letter self-test results, which the apcsmart and apcupsd-ups drivers pass on unchanged. */

@@ -3,13 +3,13 @@ import type { UpsReading } from '../core/state/features/ups-site.ts'
 import type { Clock } from '../ports/clock.ts'
 import { NutConnection } from './connection.ts'
 import type { NutOutcome } from './protocol.ts'
-import { hearingOf, type NutVariables, readingOf } from './reading.ts'
+import { type NutVariables, pollStatusOf, readingOf } from './reading.ts'
 import type { NutUnit } from './settings.ts'
 
 /** All variables are read at this interval, and immediately when the status changes. */
-const ALL_EVERY_MS = 10_000
-const FIRST_AGAIN_MS = 1_000
-const LAST_AGAIN_MS = 15_000
+const FULL_READ_INTERVAL_MS = 10_000
+const MIN_RECONNECT_DELAY_MS = 1_000
+const MAX_RECONNECT_DELAY_MS = 15_000
 
 export type PollParts = {
   readonly clock: Clock
@@ -24,14 +24,14 @@ export type PollParts = {
  * Polls one UPS. It reads the status on every poll and all variables less often. Two UPSes on the same upsd do not
  * share a connection, because each has its own pinned certificate and login.
  */
-export class UnitPoll {
+export class UpsPoller {
   readonly unit: NutUnit
   readonly #parts: PollParts
   #status: string | undefined
   #variables: NutVariables = {}
   #readMs = 0
   #connection: NutConnection | undefined
-  #number = 0
+  #connectionNumber = 0
   #failures = 0
   #failedUntilMs = Number.NEGATIVE_INFINITY
   #lastFailure: NutOutcome<never> = failure('unreachable', 'The UPS has not been polled yet.')
@@ -49,8 +49,8 @@ export class UnitPoll {
   async look(): Promise<UpsReading> {
     const connection = await this.#connected()
     if (!connection.ok) return this.#failedReading(connection)
-    const reading = await this.#ask(connection.value)
-    if (connection.value.closed) this.#lost()
+    const reading = await this.#readStatus(connection.value)
+    if (connection.value.closed) this.#scheduleReconnect()
     return reading
   }
 
@@ -66,30 +66,30 @@ export class UnitPoll {
     const opened = await NutConnection.open(this.unit, timeoutMs)
     if (!opened.ok) {
       this.#lastFailure = opened
-      this.#lost()
+      this.#scheduleReconnect()
       return opened
     }
     this.#connection = opened.value
     this.#failures = 0
-    this.#number = nextConnection()
+    this.#connectionNumber = nextConnection()
     return opened
   }
 
-  #lost(): void {
+  #scheduleReconnect(): void {
     const { clock, random } = this.#parts
     this.#connection = undefined
-    const waitMs = Math.min(LAST_AGAIN_MS, FIRST_AGAIN_MS * 2 ** this.#failures)
+    const waitMs = Math.min(MAX_RECONNECT_DELAY_MS, MIN_RECONNECT_DELAY_MS * 2 ** this.#failures)
     this.#failures = Math.min(this.#failures + 1, 10)
     this.#failedUntilMs = clock.now().monoMs + waitMs * (0.75 + random() / 4)
   }
 
-  async #ask(connection: NutConnection): Promise<UpsReading> {
+  async #readStatus(connection: NutConnection): Promise<UpsReading> {
     const { upsName } = this.unit
     const status = await connection.ask('GET', 'VAR', upsName, 'ups.status')
     if (!status.ok) return this.#failedReading(status)
     const reported = status.value[3] ?? ''
     const nowMs = this.#parts.clock.now().monoMs
-    if (this.#status !== reported || nowMs - this.#readMs >= ALL_EVERY_MS) {
+    if (this.#status !== reported || nowMs - this.#readMs >= FULL_READ_INTERVAL_MS) {
       const all = await connection.list('VAR', upsName)
       if (!all.ok) return this.#failedReading(all)
       this.#variables = Object.fromEntries(all.value.map(([, , name = '', value = '']) => [name, value]))
@@ -101,10 +101,10 @@ export class UnitPoll {
 
   #failedReading(outcome: NutOutcome<never>): UpsReading {
     if (outcome.ok) return { ...this.#base(), hearing: 'broken', status: [] }
-    return { ...this.#base(), hearing: hearingOf(outcome.code), status: [], sentence: outcome.sentence }
+    return { ...this.#base(), hearing: pollStatusOf(outcome.code), status: [], sentence: outcome.sentence }
   }
 
   #base(): Pick<UpsReading, 'ups' | 'at' | 'connection'> {
-    return { ups: this.unit.name, at: this.#parts.clock.now(), connection: this.#number }
+    return { ups: this.unit.name, at: this.#parts.clock.now(), connection: this.#connectionNumber }
   }
 }

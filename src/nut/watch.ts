@@ -4,7 +4,7 @@ import type { UpsAnswer, UpsWatch } from '../ports/ups.ts'
 import { forceShutdown, listCommands, runCommand, setVariable } from './commanding.ts'
 import { HeldLogin, type LoginState } from './held-login.ts'
 import type { NutSettings, NutUnit } from './settings.ts'
-import { UnitPoll } from './unit-poll.ts'
+import { UpsPoller } from './unit-poll.ts'
 
 export type NutParts = { readonly clock: Clock; readonly random: () => number }
 
@@ -16,7 +16,7 @@ export function watchNut(settings: NutSettings, parts: NutParts): UpsWatch {
 class NutWatch implements UpsWatch {
   readonly #settings: NutSettings
   readonly #parts: NutParts
-  readonly #polls: readonly UnitPoll[]
+  readonly #polls: readonly UpsPoller[]
   readonly #held = new Map<string, HeldLogin>()
   readonly #closing = new AbortController()
   #connections = 0
@@ -31,7 +31,7 @@ class NutWatch implements UpsWatch {
       this.#connections += 1
       return this.#connections
     }
-    this.#polls = units.map((unit) => new UnitPoll(unit, { ...parts, timeoutMs, nextConnection }))
+    this.#polls = units.map((unit) => new UpsPoller(unit, { ...parts, timeoutMs, nextConnection }))
   }
 
   start(listener: (readings: readonly UpsReading[]) => void): void {
@@ -69,7 +69,7 @@ class NutWatch implements UpsWatch {
 
   async commands(ups: string): Promise<UpsAnswer & { readonly commands: readonly string[] }> {
     const unit = this.#unit(ups)
-    if (unit === undefined) return { ...unknown(ups), commands: [] }
+    if (unit === undefined) return { ...unknownUps(ups), commands: [] }
     const listed = await listCommands(unit, this.#settings.timeoutMs)
     if (!listed.ok) return { ...listed, commands: [] }
     return {
@@ -82,19 +82,19 @@ class NutWatch implements UpsWatch {
 
   async command(ups: string, command: string): Promise<UpsAnswer> {
     const unit = this.#unit(ups)
-    if (unit === undefined) return unknown(ups)
+    if (unit === undefined) return unknownUps(ups)
     return runCommand(unit, command, this.#parts.clock, this.#settings.timeoutMs)
   }
 
   async set(ups: string, variable: string, value: string): Promise<UpsAnswer> {
     const unit = this.#unit(ups)
-    if (unit === undefined) return unknown(ups)
+    if (unit === undefined) return unknownUps(ups)
     return setVariable(unit, { variable, value }, this.#parts.clock, this.#settings.timeoutMs)
   }
 
   async forceShutdown(ups: string): Promise<UpsAnswer> {
     const unit = this.#unit(ups)
-    return unit === undefined ? unknown(ups) : forceShutdown(unit, this.#settings.timeoutMs)
+    return unit === undefined ? unknownUps(ups) : forceShutdown(unit, this.#settings.timeoutMs)
   }
 
   async close(): Promise<void> {
@@ -106,7 +106,7 @@ class NutWatch implements UpsWatch {
     await Promise.all([...this.#running, ...held.map((each) => each.release())])
   }
 
-  async #run(poll: UnitPoll, listener: (readings: readonly UpsReading[]) => void): Promise<void> {
+  async #run(poll: UpsPoller, listener: (readings: readonly UpsReading[]) => void): Promise<void> {
     const { signal } = this.#closing
     while (!signal.aborted) {
       const reading = await poll.look()
@@ -128,6 +128,6 @@ class NutWatch implements UpsWatch {
   }
 }
 
-function unknown(ups: string): UpsAnswer {
+function unknownUps(ups: string): UpsAnswer {
   return { ok: false, code: 'unknown-ups', sentence: `No UPS is called ${ups}.` }
 }

@@ -29,7 +29,7 @@ export type Credentials = {
  * The result of authenticating a request. `problem` says why the credentials were rejected. `csrf` is undefined for
  * tokens, because a browser never sends those automatically.
  */
-export type Identified = { readonly identity?: Identity; readonly csrf?: string; readonly problem?: string }
+export type AuthenticationResult = { readonly identity?: Identity; readonly csrf?: string; readonly problem?: string }
 
 export type NewSession = { readonly session: string; readonly forMs: number }
 export type LoginFailure = CodedFailure<'unauthorized' | 'too-many-logins' | 'unavailable'> & {
@@ -39,7 +39,7 @@ export type OpenIdFailure = CodedFailure<'not-configured' | 'unreachable' | 'ref
 
 export interface Logins {
   ways(): { readonly password: boolean; readonly openId?: { readonly label: string } }
-  identify(shown: Credentials): Identified
+  identify(shown: Credentials): AuthenticationResult
   /** Reports whether the request carries the secret of the configured proxy. */
   isFromProxy(shown: Credentials): boolean
   /** Checks a password and starts a session. Failed attempts are counted per `source` address. */

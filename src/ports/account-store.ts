@@ -27,19 +27,19 @@ export type StoredSession = {
   readonly expiresMs: number
 }
 
-type Outcome<Value> = Result<{ value: Value }>
+type AccountResult<Value> = Result<{ value: Value }>
 
 /** Stores users, API tokens and sessions. The daemon and the command line use it concurrently. */
 export interface AccountStore {
-  list(kind: AccountKind): Outcome<readonly Account[]>
-  user(name: string): Outcome<Account | undefined>
-  token(hash: string): Outcome<Account | undefined>
+  list(kind: AccountKind): AccountResult<readonly Account[]>
+  user(name: string): AccountResult<Account | undefined>
+  token(hash: string): AccountResult<Account | undefined>
   /** Adds an account. Returns false if the name is taken. */
-  add(account: Account): Outcome<boolean>
+  add(account: Account): AccountResult<boolean>
   /** Replaces a user's password hash. Returns false if there is no such user. */
-  setPassword(name: string, hash: string): Outcome<boolean>
-  remove(kind: AccountKind, name: string): Outcome<boolean>
-  session(hash: string): Outcome<StoredSession | undefined>
+  setPassword(name: string, hash: string): AccountResult<boolean>
+  remove(kind: AccountKind, name: string): AccountResult<boolean>
+  session(hash: string): AccountResult<StoredSession | undefined>
   /** Adds a session. It also deletes expired sessions, and the oldest sessions of a user who has too many. */
   addSession(session: StoredSession, nowMs: number): Result
   removeSession(hash: string): Result

@@ -1,14 +1,14 @@
 import type { ActionPurpose } from '../core/actions/holds.ts'
-import type { Target } from '../core/actions/holds-rules.ts'
+import type { HoldTarget } from '../core/actions/holds-rules.ts'
 import type { ActionResult, ClusterAction, PlanAction } from '../core/state/features/cluster-actions.ts'
 import type { WatchdogDevice } from '../core/state/features/guests.ts'
 import type { HostAction } from '../core/state/features/update-host.ts'
 import type { UpdateAction } from '../core/state/features/updates.ts'
-import type { GuestPlace } from './cluster.ts'
-import type { NodeAct } from './node-shell.ts'
+import type { GuestLocation } from './cluster.ts'
+import type { NodeCommand } from './node-shell.ts'
 import type { Vm } from './vms.ts'
 
-export type VmWork =
+export type VmActionRequest =
   | { readonly do: 'reset-vm' }
   /** Sets the VM's watchdog device, or removes it if `device` is undefined. */
   | { readonly do: 'set-watchdog'; readonly device: WatchdogDevice | undefined }
@@ -17,26 +17,26 @@ export type VmWork =
   /** Panics the guest's kernel, which reboots by itself after `fallbackS` if nothing resets it. */
   | { readonly do: 'hang-vm'; readonly fallbackS: number }
 
-export type SnapshotWork =
+export type SnapshotActionRequest =
   | { readonly do: 'take-snapshot'; readonly snapshot: string; readonly description: string }
   /** A rollback starts the guest afterwards. */
   | { readonly do: 'roll-back' | 'remove-snapshot'; readonly snapshot: string }
 
 /** Every change that the daemon can make through Proxmox or SSH. A `HostAction` runs on the target's host. */
-export type Work =
+export type ActionRequest =
   | ClusterAction
   | HostAction
-  | { readonly do: 'on-node'; readonly node: string; readonly act: NodeAct }
-  | (VmWork & Vm)
-  | (SnapshotWork & GuestPlace)
+  | { readonly do: 'on-node'; readonly node: string; readonly act: NodeCommand }
+  | (VmActionRequest & Vm)
+  | (SnapshotActionRequest & GuestLocation)
 
 export type Action = {
   /** Selects the row of the hold table that applies to this action. */
   readonly purpose: ActionPurpose
   readonly cluster: string
-  readonly work: Work
+  readonly work: ActionRequest
   /** Extra input for the hold table, in addition to the cluster and the node that `work` names. */
-  readonly target?: Target
+  readonly target?: HoldTarget
   /**
    * The timeout, after which the result counts as unclear. Without it, the runner does not wait for HA to apply the
    * change.

@@ -2,8 +2,8 @@ import type {
   AlertEvent,
   Delivery,
   HeldEvent,
+  InboxItem,
   Incident,
-  Incoming,
   Notification,
   Silence,
   TimelineEntry,
@@ -12,13 +12,13 @@ import type { CodedFailure, Result } from '../core/result.ts'
 import type { CommitOutcome } from './journal.ts'
 
 /** A batch of alerts that arrived together and is acknowledged as a whole. Rows are dispatched in ID order. */
-export type InboxRow = { readonly id: number; readonly receivedMs: number; readonly incoming: readonly Incoming[] }
+export type InboxRow = { readonly id: number; readonly receivedMs: number; readonly incoming: readonly InboxItem[] }
 
 /** The kinds of small key-value records that the alert path stores. Each owner defines its own JSON value. */
-export const KEPT_KINDS = ['heartbeat', 'drill', 'channel', 'images', 'relay', 'patching', 'pair'] as const
-export type KeptKind = (typeof KEPT_KINDS)[number]
+export const RECORD_KINDS = ['heartbeat', 'drill', 'channel', 'images', 'relay', 'patching', 'pair'] as const
+export type RecordKind = (typeof RECORD_KINDS)[number]
 
-export type Fresh<Row extends { readonly id: number }> = Omit<Row, 'id'>
+export type WithoutId<Row extends { readonly id: number }> = Omit<Row, 'id'>
 
 /**
  * Gives synchronous access to the alert tables within one transaction, so either all changes are committed or none.
@@ -43,7 +43,7 @@ export interface AlertRows {
    * Returns the incidents that are due for a reminder: firing, already notified, and neither acknowledged nor muted.
    */
   remindersDue(nowMs: number, limit: number): readonly Incident[]
-  insertIncident(incident: Fresh<Incident>): Incident
+  insertIncident(incident: WithoutId<Incident>): Incident
   updateIncident(incident: Incident): void
   addTimeline(entries: readonly TimelineEntry[]): void
   /** Returns the newest `limit` timeline entries, oldest first. */
@@ -53,18 +53,18 @@ export interface AlertRows {
 
   /** Returns the silences that have not ended before `nowMs`. */
   silences(nowMs: number): readonly Silence[]
-  insertSilence(silence: Fresh<Silence>): Silence
+  insertSilence(silence: WithoutId<Silence>): Silence
   updateSilence(silence: Silence): void
 
   /** Holds an event for a receiver, unless an event with the same key is already held or queued for that receiver. */
-  hold(event: Fresh<HeldEvent>): void
+  hold(event: WithoutId<HeldEvent>): void
   /** Returns all events of every group that has a due event. The most urgent and oldest group comes first. */
   dueHeld(nowMs: number, limit: number): readonly HeldEvent[]
   removeHeld(ids: readonly number[]): void
   /** Reports whether an event with this key is held for this receiver or was already routed to it. */
   knowsEvent(receiver: string, key: string): boolean
 
-  insertNotification(notification: Fresh<Notification>, events: readonly AlertEvent[]): Notification
+  insertNotification(notification: WithoutId<Notification>, events: readonly AlertEvent[]): Notification
   updateNotification(notification: Notification): void
   notification(id: number): Notification | undefined
   notificationEvents(id: number): readonly AlertEvent[]
@@ -76,7 +76,7 @@ export interface AlertRows {
    * Queues a delivery, skipping events whose key the channel has already been given. The keys of `reminder` and
    * `update` events include their time, so those can repeat. Returns undefined if no event is left.
    */
-  insertDelivery(delivery: Fresh<Delivery>, events: readonly AlertEvent[]): Delivery | undefined
+  insertDelivery(delivery: WithoutId<Delivery>, events: readonly AlertEvent[]): Delivery | undefined
   updateDelivery(delivery: Delivery): void
   deliveries(ids: readonly number[]): readonly Delivery[]
   deliveriesOf(notification: number): readonly Delivery[]
@@ -110,13 +110,13 @@ export interface AlertRows {
   /**
    * Returns the reference of the channel's message that shows an incident, along with all incidents in that message.
    */
-  messageOf(channel: string, incident: number): ShownMessage | undefined
+  messageOf(channel: string, incident: number): PostedMessage | undefined
   putMessage(channel: string, ref: string, incidents: readonly number[], nowMs: number): void
   forgetMessage(channel: string, ref: string): void
 
-  keep(kind: KeptKind, key: string, value: unknown): void
-  kept(kind: KeptKind): readonly (readonly [string, unknown])[]
-  forget(kind: KeptKind, key: string): void
+  keep(kind: RecordKind, key: string, value: unknown): void
+  kept(kind: RecordKind): readonly (readonly [string, unknown])[]
+  forget(kind: RecordKind, key: string): void
 
   /**
    * Returns the earliest time at which the dispatcher has work: held events, escalation steps, reminders, silences or
@@ -126,11 +126,11 @@ export interface AlertRows {
   /** Shifts the timestamps of all rows written since `sinceMs` (by the old clock) after the wall clock has jumped. */
   shiftTimes(sinceMs: number, byMs: number): void
   /** Resets to now any due time that is implausibly far ahead, so that a wrong clock cannot delay alerts. */
-  clampDue(nowMs: number, max: MaxAhead): void
+  clampDue(nowMs: number, max: DueTimeLimits): void
 }
 
 /** The furthest that each kind of due time can legitimately lie in the future, in milliseconds. */
-export type MaxAhead = {
+export type DueTimeLimits = {
   readonly deliveryMs: number
   /** The limit for events that wait for their group or for the other relay. */
   readonly heldMs: number
@@ -140,7 +140,7 @@ export type MaxAhead = {
   readonly reminderMs: number
 }
 
-export type ShownMessage = { readonly ref: string; readonly incidents: readonly number[] }
+export type PostedMessage = { readonly ref: string; readonly incidents: readonly number[] }
 
 export type IncidentQuery = {
   readonly status?: 'firing' | 'resolved' | 'notice'
@@ -169,7 +169,7 @@ export type ChannelQueue = {
   readonly oldestMs?: number
 }
 
-export type Transacted<T> = Result<{ value: T }, CodedFailure>
+export type TransactionResult<T> = Result<{ value: T }, CodedFailure>
 
 /**
  * The persistent storage of the alert path. It shares its database file and its single writer with the engine's state.
@@ -179,9 +179,9 @@ export interface AlertStore {
    * Appends alerts to the inbox. Calls in the same event loop iteration are committed together. Resolves once the
    * commit is on disk (`synchronous=FULL`). On failure, nothing from this call is stored.
    */
-  accept(incoming: readonly Incoming[], receivedMs: number): Promise<CommitOutcome>
+  accept(incoming: readonly InboxItem[], receivedMs: number): Promise<CommitOutcome>
   /** Runs `work` in one transaction. If it throws, the transaction is rolled back and the error is rethrown. */
-  transact<T>(work: (rows: AlertRows) => T): Transacted<T>
+  transact<T>(work: (rows: AlertRows) => T): TransactionResult<T>
   /** Returns the matching incidents, newest first. */
   listIncidents(query: IncidentQuery): readonly Incident[]
   listDeliveries(query: DeliveryQuery): readonly Delivery[]

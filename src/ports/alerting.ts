@@ -1,4 +1,4 @@
-import type { AlertUpdate, Delivery, Incident, Incoming, Silence, TimelineEntry } from '../core/alert-catalog/types.ts'
+import type { AlertUpdate, Delivery, InboxItem, Incident, Silence, TimelineEntry } from '../core/alert-catalog/types.ts'
 import type { ChannelQueue, DeliveryQuery, IncidentQuery } from './alert-store.ts'
 import type { CommitOutcome } from './journal.ts'
 import type { KeyState } from './relay-peer.ts'
@@ -20,7 +20,7 @@ export type SilenceRequest = {
 }
 
 /** The result of a drill or test message on one channel. */
-export type LegResult = {
+export type ChannelTestResult = {
   readonly channel: string
   readonly ok: boolean
   /**
@@ -35,7 +35,7 @@ export type LegResult = {
 export type DrillReport = {
   readonly startedMs: number
   readonly ok: boolean
-  readonly legs: readonly LegResult[]
+  readonly legs: readonly ChannelTestResult[]
 }
 
 /** The status of one of a channel's servers, each of which receives every alert. `awaySinceMs` is wall clock time. */
@@ -57,11 +57,11 @@ export type ChannelStatus = ChannelQueue & {
 }
 
 /** The type shown for a channel that is no longer configured but still has queued messages or dead letters. */
-export const GONE = 'gone'
+export const REMOVED_CHANNEL_TYPE = 'gone'
 
 /** Returns only the channels that are in the current configuration. */
 export function configuredChannels({ channels }: Pick<AlertingStatus, 'channels'>): readonly ChannelStatus[] {
-  return channels.filter(({ type }) => type !== GONE)
+  return channels.filter(({ type }) => type !== REMOVED_CHANNEL_TYPE)
 }
 
 export type HeartbeatInStatus = {
@@ -112,10 +112,10 @@ export interface Alerting {
   /** Requeues dead letters: those with the given IDs, those of one channel, or all of them. */
   replay(which: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertAnswer
   /** Sends a test message through one channel or all of them, and resolves once every channel has a result. */
-  test(channel: string | undefined): Promise<readonly LegResult[]>
+  test(channel: string | undefined): Promise<readonly ChannelTestResult[]>
   drill(channel: string | undefined): Promise<DrillReport>
   /** Stores alerts that arrived through a webhook. Resolves after the commit. */
-  accept(incoming: readonly Incoming[]): Promise<CommitOutcome>
+  accept(incoming: readonly InboxItem[]): Promise<CommitOutcome>
   /** Records an incoming heartbeat. The code is `unknown` if no heartbeat with this name is expected. */
   heartbeat(name: string, beat: HeartbeatIn): Promise<AlertAnswer>
   /** Returns the delivery state of each key, in response to a query from the other relay. */
@@ -130,7 +130,7 @@ export interface Alerting {
 /**
  * The configuration that the webhook handlers need. `check` compares tokens in constant time and never exposes them.
  */
-export type HookGate = {
+export type WebhookAuth = {
   /** Verifies a webhook token. Undefined if webhooks are not configured. */
   readonly check?: (authorization: string | undefined, query: string | undefined) => boolean
   readonly relayCheck?: (authorization: string | undefined) => boolean
@@ -157,4 +157,4 @@ export interface HeartbeatsIn {
 /**
  * Whether the watchdog may report itself healthy. If not, `reasons` explains why in sentences that contain no secrets.
  */
-export type Proof = { readonly well: boolean; readonly reasons: readonly string[] }
+export type ReportedHealth = { readonly well: boolean; readonly reasons: readonly string[] }

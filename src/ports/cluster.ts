@@ -1,8 +1,8 @@
-import type { GuestLook } from '../core/cluster/missed-starts.ts'
+import type { PreStartReading } from '../core/cluster/missed-starts.ts'
 import type { ApiFailure, ClusterViews, Section, StorageStatus } from '../core/cluster/types.ts'
 import type { GuestSnapshot, StoredBackup } from '../core/patching/restore-point.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
-import type { Mobility } from '../core/state/features/update-observation.ts'
+import type { MigrationConstraints } from '../core/state/features/update-observation.ts'
 import type { VmApi } from './vms.ts'
 
 /** The result of an API call. The error sentence is shown to users and contains no secrets. */
@@ -37,9 +37,9 @@ export type HistoryQuery = {
   readonly cf: 'AVERAGE' | 'MAX'
 }
 
-export type TaskEnd = { readonly upid: string; readonly exitStatus: string; readonly ok: boolean }
+export type TaskOutcome = { readonly upid: string; readonly exitStatus: string; readonly ok: boolean }
 
-export type GuestPlace = { readonly type: 'qemu' | 'lxc'; readonly vmid: number; readonly node: string }
+export type GuestLocation = { readonly type: 'qemu' | 'lxc'; readonly vmid: number; readonly node: string }
 
 /** The snapshots and backups of one guest. */
 export interface RestorePoints {
@@ -92,18 +92,18 @@ export interface ClusterWatch {
    * Fetches a guest's current configuration and the tasks that ran on its node since `sinceS` (seconds on the node's
    * clock).
    */
-  lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal): Promise<ApiOutcome<GuestLook>>
+  lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal): Promise<ApiOutcome<PreStartReading>>
 
   /**
    * Fetches whatever currently prevents a guest from being migrated. Calls with the same `batch` read the HA rules only
    * once.
    */
-  mobility(guest: string, node: string, signal?: AbortSignal, batch?: object): Promise<ApiOutcome<Mobility>>
+  mobility(guest: string, node: string, signal?: AbortSignal, batch?: object): Promise<ApiOutcome<MigrationConstraints>>
   /** Fetches the current status of a node's storages, through another node if it has no endpoint. */
   storages?(node: string, signal?: AbortSignal): Promise<ApiOutcome<readonly StorageStatus[]>>
   /** Returns the status of a failed task with the reason from its log, or only the status if the log cannot be read. */
   explainTask?(upid: string, status: string, signal?: AbortSignal): Promise<string>
-  restorePoints?(guest: GuestPlace, signal?: AbortSignal): RestorePoints
+  restorePoints?(guest: GuestLocation, signal?: AbortSignal): RestorePoints
 
   close(): Promise<void>
 }

@@ -1,14 +1,14 @@
-import type { Finding } from '../core/audit/types.ts'
+import type { AuditFinding } from '../core/audit/types.ts'
 import type { ImageCheck } from '../core/images/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
-import type { Says, Verdict } from '../core/state/features/evidence.ts'
+import type { ProbeOutcome, Verdict } from '../core/state/features/evidence.ts'
 import type { Event, Order, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
-import type { Alerting, Proof } from './alerting.ts'
+import type { Alerting, ReportedHealth } from './alerting.ts'
 import type { ClusterWatch } from './cluster.ts'
 import type { GuestWatchdogs } from './guest-watchdog.ts'
 import type { NodeWatchdogs } from './node-watchdog.ts'
-import type { PairFace } from './pair.ts'
+import type { PairControl } from './pair.ts'
 import type { Patching, PatchRuns } from './patching.ts'
 import type { RebootsAnswer } from './reboots.ts'
 import type { OrderAnswer, UpdatesControl } from './updates.ts'
@@ -16,13 +16,13 @@ import type { UpsControl } from './ups.ts'
 
 /** The operations that the HTTP API, the command line and the web page use on the running watchdog. */
 export interface Daemon {
-  readonly about: About
+  readonly about: DaemonInfo
   /** The alert path. Undefined if none is running. */
   readonly alerting?: Alerting
   /** The recent probe results of each host. Undefined if no history is kept. */
   readonly histories?: Histories
   /** Undefined on a standalone instance. */
-  readonly pair?: PairFace
+  readonly pair?: PairControl
   /** Returns an immutable snapshot of the whole state as of the last commit. */
   state(): State
   now(): At
@@ -33,7 +33,7 @@ export interface Daemon {
   order(order: Order): Promise<OrderAnswer>
   health(): DaemonHealth
   /** Returns the verified health that heartbeats report. Undefined if nothing needs it. */
-  proof?(): Proof
+  proof?(): ReportedHealth
   /** Returns one entry for each probe of each host and reference, and one for the loopback self-test. */
   probeStats(): readonly ProbeStat[]
   /** Returns the last container image check, or undefined if none has run or no images are configured. */
@@ -49,7 +49,7 @@ export interface Daemon {
    * Checks what could reset a node, what the next failure would cost, and what alerting depends on. It fetches fresh
    * data and never rejects.
    */
-  audit?(): Promise<readonly Finding[]>
+  audit?(): Promise<readonly AuditFinding[]>
   /** Returns the service that Ansible uses while it patches guests. It is loaded on the first call. */
   patching?(): Promise<Patching>
   patchRuns?(): PatchRuns
@@ -72,7 +72,7 @@ export interface Daemon {
   subscribe(listener: (event: Event) => void): () => void
 }
 
-export type About = {
+export type DaemonInfo = {
   readonly version: string
   readonly startedAt: At
   readonly pid: number
@@ -137,7 +137,7 @@ export type ProbeStat = {
   readonly kind: string
   readonly last?: {
     readonly at: At
-    readonly says: Says
+    readonly says: ProbeOutcome
     readonly durationMs: number
     readonly detail: string
   }

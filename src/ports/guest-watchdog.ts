@@ -12,7 +12,7 @@ import type {
 export type GuestName = { readonly guest: string; readonly cluster?: string }
 export type GuestOrder = GuestName & { readonly by: string }
 
-export type GuestAnswer<T> = Result<{ value: T }, CodedFailure<'no-such-target' | 'refused' | 'unavailable'>>
+export type GuestWatchdogResult<T> = Result<{ value: T }, CodedFailure<'no-such-target' | 'refused' | 'unavailable'>>
 
 export type GuestWatchdogStatus = Diagnosis & {
   readonly cluster: string
@@ -37,12 +37,12 @@ export type GuestResets = { readonly cluster: string; readonly guest: string; re
 export interface GuestWatchdogs {
   resets(): readonly GuestResets[]
   /** Fetches the current status, which takes several seconds. */
-  status(name: GuestName): Promise<GuestAnswer<GuestWatchdogStatus>>
+  status(name: GuestName): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
   enable(
     order: GuestOrder & { readonly action?: WatchdogAction; readonly inside: boolean },
-  ): Promise<GuestAnswer<GuestWatchdogStatus>>
-  disable(order: GuestOrder): Promise<GuestAnswer<GuestWatchdogStatus>>
+  ): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
+  disable(order: GuestOrder): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
   /** Starts a hang test and resolves once the guest is hung. `confirm` must be the guest's name. */
-  test(order: GuestOrder & { readonly confirm: string }): Promise<GuestAnswer<GuestWatchdogTest>>
-  lastTest(name: GuestName): GuestAnswer<GuestWatchdogTest>
+  test(order: GuestOrder & { readonly confirm: string }): Promise<GuestWatchdogResult<GuestWatchdogTest>>
+  lastTest(name: GuestName): GuestWatchdogResult<GuestWatchdogTest>
 }

@@ -10,7 +10,7 @@ export type HeartbeatReport = {
 }
 
 /** `skipped` means that nothing was sent, because this service detects a failure by a missing heartbeat. */
-export type BeatOutcome = Result<{ skipped?: true }, Failure<{ code: string; retryAfterMs?: number }>>
+export type HeartbeatOutcome = Result<{ skipped?: true }, Failure<{ code: string; retryAfterMs?: number }>>
 
 /**
  * Sends heartbeats to an external service that notices when they stop. Each call has its own timeout and never throws.
@@ -18,9 +18,9 @@ export type BeatOutcome = Result<{ skipped?: true }, Failure<{ code: string; ret
 export interface HeartbeatSender {
   readonly name: string
   readonly type: string
-  beat(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome>
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome>
   /** Signals once that the process has started, if the service supports that. */
-  start?(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome>
+  start?(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome>
 }
 
 /** Declares a kind of heartbeat. */

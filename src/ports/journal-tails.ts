@@ -8,7 +8,7 @@ export type NodeKey = { readonly cluster: string; readonly node: string }
 export type KernelLine = { readonly atMs: number; readonly text: string }
 
 /** The last observation of a node. The next poll is compared with it, even after the watchdog restarts. */
-export type SeenNode = NodeKey & {
+export type NodeObservation = NodeKey & {
   readonly bootId?: string
   /** The start of this boot on the watchdog's wall clock. */
   readonly bootedMs: number
@@ -23,7 +23,7 @@ export type SeenNode = NodeKey & {
 }
 
 /** The cause of a node's reboot, as determined after the node came back. */
-export type JudgedReboot = NodeKey & {
+export type RebootRecord = NodeKey & {
   /** An increasing ID, which is assigned when the record is written. */
   readonly id?: number
   /** The ID of the new boot. */
@@ -47,11 +47,11 @@ export interface JournalTails {
   /** Returns a host's kernel lines, oldest first, or undefined if the host has never sent any. */
   kernelLines(host: string, sinceMs: number): readonly KernelLine[] | undefined
   /** Replaces the last observation of a node. */
-  see(node: SeenNode): void
-  seen(node: NodeKey): SeenNode | undefined
-  judge(reboot: JudgedReboot): void
+  see(node: NodeObservation): void
+  seen(node: NodeKey): NodeObservation | undefined
+  judge(reboot: RebootRecord): void
   /** Returns the recorded reboots of a node, newest first. */
-  judged(node: NodeKey, limit: number): readonly JudgedReboot[]
+  judged(node: NodeKey, limit: number): readonly RebootRecord[]
   /** Writes a bounded batch of pending data in one transaction. `more` is true if some data is still pending. */
   flush(): CommitOutcome & { readonly more?: boolean }
 }

@@ -1,4 +1,4 @@
-import type { Incoming } from '../core/alert-catalog/types.ts'
+import type { InboxItem } from '../core/alert-catalog/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { Change, Event, ServiceChange, Snapshot } from '../core/state/types.ts'
 
@@ -10,7 +10,7 @@ export interface Journal {
   /** Returns all persistent state as of the last commit. */
   load(): Snapshot
   /** Writes the persistent changes, the events and the new inbox alerts in one transaction. */
-  commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly Incoming[]): CommitOutcome
+  commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly InboxItem[]): CommitOutcome
   /** Saves rows that `commit` could not write to preallocated space, so that the next `load` includes them. */
   reserve?(changes: readonly Change[]): CommitOutcome
   close(): void

@@ -1,4 +1,4 @@
-import type { InsideFacts } from '../core/node-watchdog/inside.ts'
+import type { NodeWatchdogFacts } from '../core/node-watchdog/inside.ts'
 import type { Failure, Result } from '../core/result.ts'
 
 /**
@@ -27,13 +27,13 @@ export type ShellFailure = Failure<{
  * The only commands that the watchdog runs on a node through this shell. Each one rechecks its preconditions on the
  * node first.
  */
-export const NODE_ACTS = ['mask-mux', 'stop-mux', 'unload-softdog', 'unmask-mux', 'start-mux', 'shut-down'] as const
-export type NodeAct = (typeof NODE_ACTS)[number]
+export const NODE_COMMANDS = ['mask-mux', 'stop-mux', 'unload-softdog', 'unmask-mux', 'start-mux', 'shut-down'] as const
+export type NodeCommand = (typeof NODE_COMMANDS)[number]
 
 /** Provides shell access to the nodes of one cluster. No method throws, and every call has its own deadline. */
 export interface NodeShell {
   readonly cluster: string
   /** Reports whether shell access is configured for the node. */
   reaches(node: string): boolean
-  look(node: string, signal?: AbortSignal): Promise<Result<{ facts: InsideFacts }, ShellFailure>>
+  look(node: string, signal?: AbortSignal): Promise<Result<{ facts: NodeWatchdogFacts }, ShellFailure>>
 }

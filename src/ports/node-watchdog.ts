@@ -1,4 +1,4 @@
-import type { Finding, NodeFacts } from '../core/audit/types.ts'
+import type { AuditFinding, NodeFacts } from '../core/audit/types.ts'
 import type { DisarmRow } from '../core/state/features/disarm.ts'
 import type { At } from '../core/time.ts'
 
@@ -17,7 +17,7 @@ export type DisarmRequest = NodeName & {
 }
 
 /** The current or most recent disarm or arm operation on one node. */
-export type NodeWatchdogWork = {
+export type NodeWatchdogProgress = {
   readonly row?: DisarmRow
   /** True while the operation is still in progress. */
   readonly working: boolean
@@ -25,12 +25,12 @@ export type NodeWatchdogWork = {
   readonly steps: readonly { readonly id: number; readonly at: At; readonly sentence: string }[]
 }
 
-export type NodeWatchdogStatus = NodeWatchdogWork & {
+export type NodeWatchdogStatus = NodeWatchdogProgress & {
   readonly cluster: string
   readonly facts: NodeFacts
   readonly armed: string
   /** The audit findings that concern this node or its quorum. */
-  readonly findings: readonly Finding[]
+  readonly findings: readonly AuditFinding[]
 }
 
 /** Disarms and arms node watchdogs, and tracks which ones must be armed again. No method throws. */
@@ -38,7 +38,7 @@ export interface NodeWatchdogs {
   rows(): readonly DisarmRow[]
   /** Fetches the current status, which takes several seconds. Returns undefined if no cluster has the node. */
   status(name: NodeName): Promise<NodeWatchdogStatus | undefined>
-  work(name: NodeName): NodeWatchdogWork | undefined
+  work(name: NodeName): NodeWatchdogProgress | undefined
   /** Resolves once disarming has started or was refused. Use `work` to follow its progress. */
   disarm(request: DisarmRequest): Promise<NodeWatchdogAnswer>
   /**

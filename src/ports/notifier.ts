@@ -64,7 +64,7 @@ export type ReadBack = Result<{ found: boolean }>
  * One server of a stateful channel, which expires alerts unless they are resent. Concurrent calls are executed in
  * order.
  */
-export interface StateServer {
+export interface StatefulServer {
   /** The server's host and port. */
   readonly name: string
   /** The time after which the server considers a firing alert resolved unless it is resent. */
@@ -94,7 +94,7 @@ export interface Notifier {
    * The servers of a stateful service. Alerts must be resent to each of them periodically, and `send` succeeds once one
    * of them has accepted the message.
    */
-  readonly servers?: readonly StateServer[] | undefined
+  readonly servers?: readonly StatefulServer[] | undefined
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome>
   /** Checks whether a message exists in the channel, if the channel's API allows that. */
   readBack?(ref: string, signal: AbortSignal): Promise<ReadBack>
@@ -102,7 +102,7 @@ export interface Notifier {
 }
 
 /** The settings parsed from a short URL such as `ntfy://host/topic`, or an error that does not include the URL. */
-export type FromUrl<Settings> = Result<{ settings: Settings }>
+export type ShortUrlResult<Settings> = Result<{ settings: Settings }>
 
 /** Declares a kind of channel. */
 export interface ChannelDriver<Settings = unknown> {
@@ -117,7 +117,7 @@ export interface ChannelDriver<Settings = unknown> {
   readonly loops?: boolean
   /** The schemes of the driver's short URLs, without the colon. The list is empty if there is no short form. */
   readonly schemes: readonly string[]
-  fromUrl?(url: URL): FromUrl<Settings>
+  fromUrl?(url: URL): ShortUrlResult<Settings>
   /** Loads the implementation and creates the notifier, without sending anything or reading any secret. */
   create(name: string, settings: Settings): Promise<Notifier>
 }

@@ -1,7 +1,7 @@
-import type { Slice } from '../core/decide.ts'
+import type { DecisionStep } from '../core/decide.ts'
 import type { Entries } from '../core/pair/records.ts'
 import { type CodedFailure, type Failure, failure, type Result } from '../core/result.ts'
-import type { Role, Sightings } from '../core/state/features/pair.ts'
+import type { Role, SharedVerdicts } from '../core/state/features/pair.ts'
 import type { Command } from '../core/state/features/power.ts'
 import type { Decision, Input, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
@@ -34,10 +34,10 @@ export interface SharedStore {
 
 export type Permit = Result<unknown, CodedFailure<'not-leader'>>
 
-export const TERM_OVER = failure('not-leader', 'This instance is no longer the leader.')
+export const NO_LONGER_LEADER = failure('not-leader', 'This instance is no longer the leader.')
 
 /** Returns the failure for an order that was accepted locally but not confirmed by etcd. */
-export function notCopied({ sentence }: Failure): CodedFailure<'not-copied'> {
+export function notReplicatedFailure({ sentence }: Failure): CodedFailure<'not-copied'> {
   return failure(
     'not-copied',
     `The change could not be copied to etcd, and will be lost if the leader changes first. Check \`status\`. ${sentence}`,
@@ -45,7 +45,7 @@ export function notCopied({ sentence }: Failure): CodedFailure<'not-copied'> {
 }
 
 /** Ensures that only the leader acts. */
-export interface Gate {
+export interface LeaderGate {
   /**
    * Returns the reason why this instance must not act, based on the last response from etcd, or undefined on the
    * leader.
@@ -58,13 +58,13 @@ export interface Gate {
 }
 
 /** The leader election as the engine sees it when several instances run. */
-export interface Leadership extends Gate {
+export interface Leadership extends LeaderGate {
   /**
    * An object whose identity stays the same during one uninterrupted leadership term. Undefined if this instance is not
    * the leader.
    */
   readonly term: object | undefined
-  decide(state: State, input: Input, now: At, slice?: Slice): Decision
+  decide(state: State, input: Input, now: At, slice?: DecisionStep): Decision
   /** Confirms that a command may be sent. It is called when the command reaches the front of its device's queue. */
   permitCommand(command: Command): Promise<Permit>
   /**
@@ -83,7 +83,7 @@ export type InstanceStatus = {
   /** The sections in which that instance's configuration differs from the local one. */
   readonly differences: readonly string[]
   readonly heardAt: At
-  readonly sightings: Sightings
+  readonly sightings: SharedVerdicts
 }
 
 export type PairStatus = {
@@ -102,6 +102,6 @@ export type PairStatus = {
 }
 
 /** The view of the leader election that the API, the command line and the web page use. */
-export interface PairFace extends Gate {
+export interface PairControl extends LeaderGate {
   status(): PairStatus
 }

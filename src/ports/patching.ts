@@ -10,7 +10,7 @@ export type GuestRequest = { readonly cluster?: string; readonly vmid: number } 
 )
 
 /** All fields except `sentence` are only set for `protect`. */
-export type GuestAnswer = Result<{
+export type PatchGuestResult = Result<{
   sentence: string
   snapshot?: string
   wayBack?: string
@@ -22,7 +22,7 @@ export type GuestAnswer = Result<{
 export interface Patching {
   inventory(): Promise<Result<{ hosts: readonly InventoryHost[] }>>
   /** Runs the action and resolves when the Proxmox task has ended. */
-  act(request: GuestRequest): Promise<GuestAnswer>
+  act(request: GuestRequest): Promise<PatchGuestResult>
   /** Records a patch run and returns its summary. */
   report(report: PatchReport): Result<{ sentence: string }>
 }

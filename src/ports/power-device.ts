@@ -2,7 +2,7 @@ import type { z } from 'zod'
 import type { ReportedFault } from '../core/state/features/power.ts'
 import type { SettingsSchema } from './settings.ts'
 
-export { OFF_LEAVES_WITHIN_MS, type ReportedFault } from '../core/state/features/power.ts'
+export { OFF_SEND_DEADLINE_MS, type ReportedFault } from '../core/state/features/power.ts'
 
 /** The stable codes for why a device call failed. They are also metric labels. */
 export const DEVICE_ERROR_CODES = [
@@ -31,9 +31,11 @@ export type DeviceError = {
   readonly mayHaveLanded: boolean
 }
 
-export type Outcome<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: DeviceError }
+export type DeviceOutcome<T> =
+  | { readonly ok: true; readonly value: T }
+  | { readonly ok: false; readonly error: DeviceError }
 
-export function deviceFailure(error: DeviceError): Outcome<never> {
+export function deviceFailure(error: DeviceError): DeviceOutcome<never> {
   return { ok: false, error }
 }
 
@@ -78,10 +80,10 @@ export interface PowerDevice {
    */
   readonly listsAll?: boolean
   /** Identifies the device and completes any setup that a command needs, such as opening a session. */
-  identify(signal: AbortSignal): Promise<Outcome<DeviceIdentity>>
+  identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>>
   /** Reads all outlets, including `watts` if the device has a meter. */
-  readAll(signal: AbortSignal): Promise<Outcome<readonly OutletReading[]>>
-  read(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>>
+  readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>>
+  read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>>
   /**
    * Switches an outlet off. No request is sent later than `withinMs` (default `OFF_LEAVES_WITHIN_MS`) after the call.
    * After that the call fails, and `mayHaveLanded` says whether anything was sent. If `signal` aborts, the driver
@@ -93,14 +95,14 @@ export interface PowerDevice {
     signal: AbortSignal,
     withinMs?: number,
     onAfterSeconds?: number,
-  ): Promise<Outcome<OutletReading>>
-  turnOn(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>>
+  ): Promise<DeviceOutcome<OutletReading>>
+  turnOn(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>>
   /**
    * Arms a timer in the device that turns the outlet on after `seconds`. If the device has no timer, the method is
    * undefined or fails with `not-supported`.
    */
-  arm?(outlet: string, seconds: number, signal: AbortSignal): Promise<Outcome<void>>
-  disarm?(outlet: string, signal: AbortSignal): Promise<Outcome<void>>
+  arm?(outlet: string, seconds: number, signal: AbortSignal): Promise<DeviceOutcome<void>>
+  disarm?(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<void>>
   close(): Promise<void>
 }
 
@@ -119,7 +121,7 @@ export type Addressing = {
  * Describes a secret that is sent unencrypted: its destination (`to`), a phrase such as `over plain HTTP` (`how`), and
  * the remedy.
  */
-export type SecretInClear = { readonly to: string; readonly how: string; readonly remedy: string }
+export type UnencryptedSecret = { readonly to: string; readonly how: string; readonly remedy: string }
 
 /** Declares a kind of power device. */
 export interface PowerDriver<Settings = unknown> {
@@ -131,7 +133,7 @@ export interface PowerDriver<Settings = unknown> {
   /** Returns the address or program that the driver talks to. Changing it retargets every host on the device. */
   endpoint(settings: Settings): string
   /** Returns undefined if these settings send no secret unencrypted. A driver that never does so omits this method. */
-  secretInClear?(settings: Settings): SecretInClear | undefined
+  secretInClear?(settings: Settings): UnencryptedSecret | undefined
   /**
    * Returns the maximum duration of one OFF or ON in milliseconds, including retries. After this time, a command with
    * an unknown outcome can no longer take effect.
@@ -166,7 +168,7 @@ export type SectionKey = {
 /** One switch of a hub. `section` holds the configuration keys that select it. */
 export type HubSwitch = OutletReading & { readonly section?: readonly SectionKey[] }
 
-export type Inspected = Omit<DeviceIdentity, 'outlets'> & { readonly outlets: readonly HubSwitch[] }
+export type InspectedDevice = Omit<DeviceIdentity, 'outlets'> & { readonly outlets: readonly HubSwitch[] }
 
 /** One IPv4 network of this machine. */
 export type SearchedNetwork = {
@@ -212,11 +214,11 @@ export interface DeviceSetup<Settings = unknown> {
    * Returns the keys of the device's configuration section. The driver's schema validates them, and the device is read
    * with exactly these settings.
    */
-  section(target: SetupTarget): Promise<Outcome<readonly SectionKey[]>>
+  section(target: SetupTarget): Promise<DeviceOutcome<readonly SectionKey[]>>
   /** Lists the device's outlets, for devices that offer more than `identify` reports. */
-  inspect?(settings: Settings): Promise<Outcome<Inspected>>
+  inspect?(settings: Settings): Promise<DeviceOutcome<InspectedDevice>>
   /** The settings that `inspect` needs to list the switches of a hub, each of which is a separate power device. */
   readonly hubSchema?: z.ZodType
   /** Searches a network for devices. Undefined if these devices do not announce themselves. */
-  search?(network: SearchedNetwork): Promise<Outcome<readonly FoundDevice[]>>
+  search?(network: SearchedNetwork): Promise<DeviceOutcome<readonly FoundDevice[]>>
 }

@@ -1,4 +1,4 @@
-import type { Evidence, Proof, Says } from '../core/state/features/evidence.ts'
+import type { Evidence, ProbeOutcome, Proof } from '../core/state/features/evidence.ts'
 import type { SettingsSchema } from './settings.ts'
 
 /** An address to probe in a round, with its validated probe settings. */
@@ -12,7 +12,7 @@ export type ProbeTarget<Settings = unknown> = {
 /** The result of probing one target. Expected failures are reported as results and never thrown. */
 export type ProbeAnswer = {
   readonly id: string
-  readonly says: Says
+  readonly says: ProbeOutcome
   /**
    * The layer that the reply proves to be alive. It can be less than the probe aims for: an accepted TCP connection
    * without the banner only proves the kernel.
@@ -36,7 +36,7 @@ export interface Probe<Settings = unknown> {
 }
 
 /** Runs all probes of many hosts concurrently. */
-export interface Probing {
+export interface HostProber {
   /**
    * Probes every host and reference, or only `hosts`. It always returns a result for every probe within `deadlineMs`. A
    * probe that could not run is reported as `probe-broken`.

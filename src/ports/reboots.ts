@@ -1,8 +1,8 @@
 import type { CodedFailure, Result } from '../core/result.ts'
-import type { JudgedReboot } from './journal-tails.ts'
+import type { RebootRecord } from './journal-tails.ts'
 
 /** One reboot of a node. `boot` counts back from the newest, which is -1. */
-export type KnownReboot = JudgedReboot & { readonly boot: number }
+export type KnownReboot = RebootRecord & { readonly boot: number }
 
 /** The known reboots of one node, newest first, or the reason why they are unavailable. */
 export type RebootsAnswer = Result<

@@ -1,4 +1,4 @@
-import type { Slice } from '../core/decide.ts'
+import type { DecisionStep } from '../core/decide.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { RunOptions, UpdateOrder } from '../core/state/features/updates.ts'
 import type { UpdateForecast } from '../core/updates/forecast/types.ts'
@@ -17,7 +17,7 @@ export interface UpdatesControl {
 
 /** The rolling update logic that the engine uses once it has been loaded. */
 export interface UpdatesPart {
-  readonly step: Slice
+  readonly step: DecisionStep
 }
 
 /**

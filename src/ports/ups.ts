@@ -29,7 +29,7 @@ export interface UpsWatch {
 }
 
 /** One part of the power failure plan that was checked without being executed. */
-export type RehearsedPart = {
+export type RehearsalResult = {
   /** The UPS, cluster or host that was checked. */
   readonly about: string
   /** `hint` marks a result that is worth knowing but is not a problem. */
@@ -42,5 +42,5 @@ export interface UpsControl extends Pick<UpsWatch, 'variables' | 'commands' | 'c
   /** Polls each UPS immediately, because something may have changed. */
   look(): void
   /** Checks on the real systems whether each part of the plan could be done, and changes nothing. */
-  rehearse(): Promise<readonly RehearsedPart[]>
+  rehearse(): Promise<readonly RehearsalResult[]>
 }

@@ -2,22 +2,22 @@ import type { Result } from '../core/result.ts'
 import type { ClusterAction } from '../core/state/features/cluster-actions.ts'
 import type { WatchdogDevice } from '../core/state/features/guests.ts'
 import type { HostAction } from '../core/state/features/update-host.ts'
-import type { ApiOutcome, ClusterWatch, GuestPlace, RestorePoints, TaskEnd } from './cluster.ts'
+import type { ApiOutcome, ClusterWatch, GuestLocation, RestorePoints, TaskOutcome } from './cluster.ts'
 import type { HostUpdater } from './host-updater.ts'
-import type { NodeAct, NodeShell, ShellFailure } from './node-shell.ts'
+import type { NodeCommand, NodeShell, ShellFailure } from './node-shell.ts'
 import type { Vm, VmApi, VmOutcome } from './vms.ts'
 
 // These interfaces extend the read-only ports with every method that changes a cluster. Only the runner in
 // engine/actions/ may call them, which test/tidy.test.ts enforces. No method throws.
 
 /** Contains the task's result for actions that wait for their task, such as starting or stopping a guest. */
-export type ActOutcome = ApiOutcome<TaskEnd | undefined>
+export type ClusterActionOutcome = ApiOutcome<TaskOutcome | undefined>
 
 export interface WritableCluster extends ClusterWatch {
   /** Carries out an action through the API. An action of several calls stops at the first that fails. */
-  act(action: ClusterAction, signal?: AbortSignal): Promise<ActOutcome>
+  act(action: ClusterAction, signal?: AbortSignal): Promise<ClusterActionOutcome>
   vms?(signal: AbortSignal): WritableVms
-  restorePoints?(guest: GuestPlace, signal?: AbortSignal): WritableRestorePoints
+  restorePoints?(guest: GuestLocation, signal?: AbortSignal): WritableRestorePoints
 }
 
 /** Changes VMs. A request that may have arrived is never retried. */
@@ -31,13 +31,13 @@ export interface WritableVms extends VmApi {
 
 /** Each change returns when its task has ended. */
 export interface WritableRestorePoints extends RestorePoints {
-  take(snapshot: string, description: string): Promise<ApiOutcome<TaskEnd>>
-  remove(snapshot: string): Promise<ApiOutcome<TaskEnd>>
-  rollBack(snapshot: string): Promise<ApiOutcome<TaskEnd>>
+  take(snapshot: string, description: string): Promise<ApiOutcome<TaskOutcome>>
+  remove(snapshot: string): Promise<ApiOutcome<TaskOutcome>>
+  rollBack(snapshot: string): Promise<ApiOutcome<TaskOutcome>>
 }
 
 export interface WritableShell extends NodeShell {
-  act(node: string, act: NodeAct, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
+  act(node: string, act: NodeCommand, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
 }
 
 export interface WritableUpdater extends HostUpdater {

@@ -1,9 +1,9 @@
 import { isIPv6 } from 'node:net'
 import type { z } from 'zod'
 import { parseJson } from '../core/json.ts'
-import { type HttpAnswer, type HttpCall, httpCall } from '../http-client/call.ts'
-import type { Outcome } from '../ports/power-device.ts'
-import { type Call, failed } from './verified-device.ts'
+import { type HttpCall, type HttpResponse, httpCall } from '../http-client/call.ts'
+import type { DeviceOutcome } from '../ports/power-device.ts'
+import { type DeviceCall, failed } from './verified-device.ts'
 
 export function originOf(address: string, port: number, scheme: 'http' | 'https' = 'http'): string {
   return `${scheme}://${isIPv6(address) ? `[${address}]` : address}:${port}`
@@ -16,7 +16,7 @@ export function basicAuthorization(username: string, password: string): string {
 /**
  * Sends one request to a device and returns the response with any status. Only a switching call can have taken effect.
  */
-export async function httpRequest(request: HttpCall, call: Call): Promise<Outcome<HttpAnswer>> {
+export async function httpRequest(request: HttpCall, call: DeviceCall): Promise<DeviceOutcome<HttpResponse>> {
   const answer = await httpCall({ ...request, ...call })
   if (answer.ok) return { ok: true, value: answer }
   const code = answer.code === 'tls' ? 'unreachable' : answer.code
@@ -24,7 +24,7 @@ export async function httpRequest(request: HttpCall, call: Call): Promise<Outcom
 }
 
 /** Returns the port that a response redirects to, or undefined if it is not a redirect to HTTPS. */
-export function httpsPortOf({ status, headers }: HttpAnswer): number | undefined {
+export function httpsPortOf({ status, headers }: HttpResponse): number | undefined {
   const target = status >= 300 && status < 400 ? URL.parse(String(headers.location)) : null
   return target?.protocol === 'https:' ? Number(target.port || 443) : undefined
 }
@@ -34,11 +34,11 @@ export function httpsPortOf({ status, headers }: HttpAnswer): number | undefined
  * error response is never quoted, because it may echo a secret from the request.
  */
 export function jsonOf<T>(
-  answer: Outcome<HttpAnswer>,
+  answer: DeviceOutcome<HttpResponse>,
   shape: z.ZodType<T>,
-  call: Call,
+  call: DeviceCall,
   loginRefused: string,
-): Outcome<T> {
+): DeviceOutcome<T> {
   if (!answer.ok) return answer
   const { status, text } = answer.value
   const switches = call.mayLeave !== undefined

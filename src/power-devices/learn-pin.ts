@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { isIP } from 'node:net'
 import { connect, type TLSSocket } from 'node:tls'
-import type { Outcome } from '../ports/power-device.ts'
+import type { DeviceOutcome } from '../ports/power-device.ts'
 import { failed } from './verified-device.ts'
 
 const CONNECT_WITHIN_MS = 15_000
@@ -10,7 +10,10 @@ const CONNECT_WITHIN_MS = 15_000
  * Returns the fingerprint to pin on first use. A certificate from a known authority is not pinned, so that it can be
  * renewed.
  */
-export async function learnPin(host: string, port: number): Promise<Outcome<{ fingerprint: string } | undefined>> {
+export async function fetchCertificatePin(
+  host: string,
+  port: number,
+): Promise<DeviceOutcome<{ fingerprint: string } | undefined>> {
   let socket: TLSSocket | undefined
   try {
     socket = connect({ host, port, servername: isIP(host) ? undefined : host, rejectUnauthorized: false })

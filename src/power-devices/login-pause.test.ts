@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { LoginPause } from './login-pause.ts'
+import { LoginBackoff } from './login-pause.ts'
 
 test('refused logins are spaced out, until the credentials change or one is accepted', () => {
   let minute = 0
-  const pause = new LoginPause(() => minute * 60_000)
+  const pause = new LoginBackoff(() => minute * 60_000)
   const tried: number[] = []
   for (; minute < 50; minute += 1) {
     while (tried.length < 100 && pause.holds('wrong') === undefined) {

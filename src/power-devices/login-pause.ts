@@ -9,7 +9,7 @@ const MAX_PAUSE_MS = 900_000
  * Delays logins with credentials that a device has rejected. After too many failures, devices lock the account even for
  * its owner and for the correct password. Changed credentials are tried immediately.
  */
-export class LoginPause {
+export class LoginBackoff {
   readonly #monoMs: () => number
   #refused: { readonly digest: string; readonly count: number; readonly atMonoMs: number } | undefined
 

@@ -1,4 +1,4 @@
-import type { FoundDevice, Outcome, SearchedNetwork } from '../ports/power-device.ts'
+import type { DeviceOutcome, FoundDevice, SearchedNetwork } from '../ports/power-device.ts'
 import { searchByUdp } from './udp-search.ts'
 import { deviceText } from './verified-device.ts'
 
@@ -22,7 +22,7 @@ export function searchMdns(
   { bindAddress, mdns, waitMs }: SearchedNetwork,
   service: string,
   recognise: (announcement: Announcement) => Omit<FoundDevice, 'address' | 'port'> | undefined,
-): Promise<Outcome<readonly FoundDevice[]>> {
+): Promise<DeviceOutcome<readonly FoundDevice[]>> {
   return searchByUdp({
     what: 'mDNS services',
     bindAddress,

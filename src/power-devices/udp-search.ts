@@ -1,5 +1,5 @@
 import { createSocket, type RemoteInfo } from 'node:dgram'
-import type { Outcome } from '../ports/power-device.ts'
+import type { DeviceOutcome } from '../ports/power-device.ts'
 import { failed } from './verified-device.ts'
 
 /** Datagrams can be lost, so the queries are sent at each of these fractions of the waiting time. */
@@ -23,7 +23,7 @@ export type UdpSearch<Found> = {
 /** Searches a network and returns the devices that respond within `waitMs`, one per address. */
 export async function searchByUdp<Found extends { readonly address: string }>(
   search: UdpSearch<Found>,
-): Promise<Outcome<readonly Found[]>> {
+): Promise<DeviceOutcome<readonly Found[]>> {
   const { address, bindAddress, waitMs, signal } = search
   const found = new Map<string, Found>()
   const over = Promise.withResolvers<NodeJS.ErrnoException | undefined>()

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SecretMissing } from '../config/secret.ts'
-import { spell } from '../core/phrase.ts'
-import { tame } from '../core/visible.ts'
+import { durationText } from '../core/phrase.ts'
+import { sanitizeLine } from '../core/visible.ts'
 import {
   type DeviceErrorCode,
   type DeviceIdentity,
+  type DeviceOutcome,
   deviceFailure,
-  OFF_LEAVES_WITHIN_MS,
-  type Outcome,
+  OFF_SEND_DEADLINE_MS,
   type OutletReading,
   type PowerDevice,
 } from '../ports/power-device.ts'
@@ -17,7 +17,7 @@ import { callBudgetMs, type Timing } from './timing.ts'
  * The context of one call. `mayLeave` is set for switch commands and must be checked just before the first byte is
  * written.
  */
-export type Call = { readonly signal: AbortSignal; readonly mayLeave?: () => boolean }
+export type DeviceCall = { readonly signal: AbortSignal; readonly mayLeave?: () => boolean }
 
 export type SwitchCommand = {
   readonly outlet: string
@@ -34,15 +34,15 @@ export type SwitchCommand = {
  */
 export interface DeviceProtocol {
   /** Reads from the device itself, never from a cache. If `outlet` is given, the other outlets may be omitted. */
-  look(call: Call, outlet?: string): Promise<Outcome<DeviceIdentity>>
+  look(call: DeviceCall, outlet?: string): Promise<DeviceOutcome<DeviceIdentity>>
   /** Sends the command once. A success means only that the device acknowledged it. */
-  switch(command: SwitchCommand, call: Call): Promise<Outcome<void>>
-  arm?(outlet: string, seconds: number, call: Call): Promise<Outcome<void>>
-  disarm?(outlet: string, call: Call): Promise<Outcome<void>>
+  switch(command: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>>
+  arm?(outlet: string, seconds: number, call: DeviceCall): Promise<DeviceOutcome<void>>
+  disarm?(outlet: string, call: DeviceCall): Promise<DeviceOutcome<void>>
   close?(): Promise<void>
 }
 
-export type DeviceFacts = {
+export type DeviceOptions = {
   readonly name: string
   readonly driver: string
   /** The address to show in error messages. It must not contain a secret. */
@@ -61,9 +61,9 @@ export type DeviceFacts = {
   readonly switchesSlowly?: boolean
 }
 
-export const DONE: Outcome<void> = { ok: true, value: undefined }
+export const DONE: DeviceOutcome<void> = { ok: true, value: undefined }
 
-export function failed(code: DeviceErrorCode, sentence: string, mayHaveLanded = false): Outcome<never> {
+export function failed(code: DeviceErrorCode, sentence: string, mayHaveLanded = false): DeviceOutcome<never> {
   return deviceFailure({ code, sentence, mayHaveLanded })
 }
 
@@ -74,7 +74,7 @@ const NO_TIMER = failed('not-supported', 'it has no built-in timer')
 /** Sanitizes text from a device into one short line. Returns undefined if the value is empty or not a string. */
 export function deviceText(value: unknown): string | undefined {
   if (typeof value !== 'string') return undefined
-  return tame(value.trim().slice(0, MAX_TEXT_CHARACTERS)) || undefined
+  return sanitizeLine(value.trim().slice(0, MAX_TEXT_CHARACTERS)) || undefined
 }
 
 /**
@@ -85,13 +85,13 @@ export class VerifiedDevice implements PowerDevice {
   readonly name: string
   readonly driver: string
   readonly listsAll: boolean
-  readonly #facts: DeviceFacts
+  readonly #facts: DeviceOptions
   readonly #protocol: DeviceProtocol
   readonly #calls = new Set<AbortController>()
   /** The device ID from the last `identify`, which the core has checked against its pin. */
   #deviceId: string | undefined
 
-  constructor(facts: DeviceFacts, protocol: DeviceProtocol) {
+  constructor(facts: DeviceOptions, protocol: DeviceProtocol) {
     this.name = facts.name
     this.driver = facts.driver
     this.listsAll = facts.listsAll ?? true
@@ -99,57 +99,57 @@ export class VerifiedDevice implements PowerDevice {
     this.#protocol = protocol
   }
 
-  identify(signal: AbortSignal): Promise<Outcome<DeviceIdentity>> {
+  identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
     return this.#call('identifying it', signal, async (call) => {
-      const seen = await this.#look(call)
+      const seen = await this.#readWithRetry(call)
       if (seen.ok) this.#deviceId = seen.value.deviceId
       return seen
     })
   }
 
-  readAll(signal: AbortSignal): Promise<Outcome<readonly OutletReading[]>> {
+  readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
     return this.#call('reading its outlets', signal, (call) => this.#outlets(call))
   }
 
-  read(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
-    return this.#call(`reading ${named(outlet)}`, signal, (call) => this.#read(outlet, call))
+  read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
+    return this.#call(`reading ${outletName(outlet)}`, signal, (call) => this.#read(outlet, call))
   }
 
   turnOff(
     outlet: string,
     signal: AbortSignal,
-    withinMs = OFF_LEAVES_WITHIN_MS,
+    withinMs = OFF_SEND_DEADLINE_MS,
     onAfterSeconds?: number,
-  ): Promise<Outcome<OutletReading>> {
+  ): Promise<DeviceOutcome<OutletReading>> {
     const command = { outlet, state: 'off', onAfterSeconds } as const
     // The clock is checked too, because a process that was suspended can resume before its timers fire.
     const endMs = performance.now() + withinMs
     const mayLeave = () => performance.now() < endMs
-    return this.#call(`turning ${named(outlet)} off`, signal, async (call) => {
-      const send = (within: Call) => this.#send(command, within, mayLeave)
-      const sent = await (this.#facts.switchesSlowly ? send(call) : this.#within(withinMs, call.signal, send))
+    return this.#call(`turning ${outletName(outlet)} off`, signal, async (call) => {
+      const send = (within: DeviceCall) => this.#send(command, within, mayLeave)
+      const sent = await (this.#facts.switchesSlowly ? send(call) : this.#withDeadline(withinMs, call.signal, send))
       return sent.ok ? this.#readBack(command, call) : sent
     })
   }
 
-  turnOn(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
+  turnOn(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
     const command = { outlet, state: 'on' } as const
-    return this.#call(`turning ${named(outlet)} on`, signal, async (call) => {
+    return this.#call(`turning ${outletName(outlet)} on`, signal, async (call) => {
       const sent = await this.#send(command, call, () => true)
       return sent.ok ? this.#readBack(command, call) : sent
     })
   }
 
-  arm(outlet: string, seconds: number, signal: AbortSignal): Promise<Outcome<void>> {
-    return this.#call(`arming the timer of ${named(outlet)}`, signal, async (call) => {
+  arm(outlet: string, seconds: number, signal: AbortSignal): Promise<DeviceOutcome<void>> {
+    return this.#call(`arming the timer of ${outletName(outlet)}`, signal, async (call) => {
       if (this.#protocol.arm === undefined) return NO_TIMER
       const found = await this.#read(outlet, call)
       return found.ok ? this.#protocol.arm(outlet, seconds, call) : found
     })
   }
 
-  disarm(outlet: string, signal: AbortSignal): Promise<Outcome<void>> {
-    return this.#call(`disarming the timer of ${named(outlet)}`, signal, async (call) => {
+  disarm(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<void>> {
+    return this.#call(`disarming the timer of ${outletName(outlet)}`, signal, async (call) => {
       if (this.#protocol.disarm === undefined) return NO_TIMER
       const found = await this.#read(outlet, call)
       return found.ok ? this.#protocol.disarm(outlet, call) : found
@@ -164,14 +164,14 @@ export class VerifiedDevice implements PowerDevice {
   /**
    * Reads the device and retries once, because Wi-Fi occasionally drops a connection. Only the core retries commands.
    */
-  async #look(call: Call, outlet?: string): Promise<Outcome<DeviceIdentity>> {
+  async #readWithRetry(call: DeviceCall, outlet?: string): Promise<DeviceOutcome<DeviceIdentity>> {
     const seen = await this.#protocol.look(call, outlet)
     const isLost = !seen.ok && (seen.error.code === 'unreachable' || seen.error.code === 'timeout')
     return isLost ? this.#protocol.look(call, outlet) : seen
   }
 
-  async #outlets(call: Call, outlet?: string): Promise<Outcome<readonly OutletReading[]>> {
-    const seen = await this.#look(call, outlet)
+  async #outlets(call: DeviceCall, outlet?: string): Promise<DeviceOutcome<readonly OutletReading[]>> {
+    const seen = await this.#readWithRetry(call, outlet)
     if (!seen.ok) return seen
     const { deviceId, outlets } = seen.value
     this.#deviceId ??= deviceId
@@ -179,14 +179,14 @@ export class VerifiedDevice implements PowerDevice {
     return failed('identity-mismatch', `device ${deviceId} responded instead of ${this.#deviceId}`)
   }
 
-  async #read(outlet: string, call: Call): Promise<Outcome<OutletReading>> {
+  async #read(outlet: string, call: DeviceCall): Promise<DeviceOutcome<OutletReading>> {
     const all = await this.#outlets(call, outlet)
     if (!all.ok) return all
     const reading = all.value.find((each) => each.outlet === outlet)
     return reading === undefined ? failed('no-such-outlet', 'it has no such outlet') : { ok: true, value: reading }
   }
 
-  async #send(command: SwitchCommand, call: Call, mayLeave: () => boolean): Promise<Outcome<void>> {
+  async #send(command: SwitchCommand, call: DeviceCall, mayLeave: () => boolean): Promise<DeviceOutcome<void>> {
     if (command.state === 'on' || this.#facts.readsSlowly !== true || this.#deviceId === undefined) {
       const before = await this.#read(command.outlet, call)
       if (!before.ok) return before
@@ -195,7 +195,7 @@ export class VerifiedDevice implements PowerDevice {
     return this.#protocol.switch(command, { ...call, mayLeave })
   }
 
-  async #readBack({ outlet, state }: SwitchCommand, call: Call): Promise<Outcome<OutletReading>> {
+  async #readBack({ outlet, state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<OutletReading>> {
     const endMs = performance.now() + this.#facts.timing.verifyWithin
     for (;;) {
       // The last reading starts after the deadline, because behind a hub only that reading may be known to be fresh.
@@ -218,15 +218,23 @@ export class VerifiedDevice implements PowerDevice {
     }
   }
 
-  async #call<T>(doing: string, signal: AbortSignal, work: (call: Call) => Promise<Outcome<T>>): Promise<Outcome<T>> {
-    const outcome = await this.#within(callBudgetMs(this.#facts.timing), signal, work)
+  async #call<T>(
+    doing: string,
+    signal: AbortSignal,
+    work: (call: DeviceCall) => Promise<DeviceOutcome<T>>,
+  ): Promise<DeviceOutcome<T>> {
+    const outcome = await this.#withDeadline(callBudgetMs(this.#facts.timing), signal, work)
     if (outcome.ok) return outcome
     const sentence = `${this.name} (${this.driver} at ${this.#facts.address}), ${doing}: ${outcome.error.sentence}`
     return deviceFailure({ ...outcome.error, sentence })
   }
 
   /** Runs `work` with a signal that aborts when `signal` does, when the device is closed, or after `ms`. */
-  async #within<T>(ms: number, signal: AbortSignal, work: (call: Call) => Promise<Outcome<T>>): Promise<Outcome<T>> {
+  async #withDeadline<T>(
+    ms: number,
+    signal: AbortSignal,
+    work: (call: DeviceCall) => Promise<DeviceOutcome<T>>,
+  ): Promise<DeviceOutcome<T>> {
     if (signal.aborted) return failed('aborted', 'the call was cancelled')
     const call = new AbortController()
     const abort = () => call.abort()
@@ -236,7 +244,7 @@ export class VerifiedDevice implements PowerDevice {
     try {
       const outcome = await work({ signal: call.signal })
       if (outcome.ok || outcome.error.code !== 'aborted' || call.signal.reason !== 'timeout') return outcome
-      return failed('timeout', `no result within ${spell(ms)}`, outcome.error.mayHaveLanded)
+      return failed('timeout', `no result within ${durationText(ms)}`, outcome.error.mayHaveLanded)
     } catch (error) {
       if (!(error instanceof SecretMissing)) throw error
       // The secret may have disappeared between a command and its read-back, so the command may have taken effect.
@@ -249,6 +257,6 @@ export class VerifiedDevice implements PowerDevice {
   }
 }
 
-function named(outlet: string): string {
+function outletName(outlet: string): string {
   return outlet === '' ? 'the power' : `outlet ${outlet}`
 }

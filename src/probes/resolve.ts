@@ -45,11 +45,11 @@ export function createResolver(look = (name: string) => lookup(name).then(({ add
       answer = ask(name)
       underWay.set(name, answer)
     }
-    return within(timeoutMs, answer, { ok: false, sentence: `the DNS lookup of ${name} timed out` })
+    return raceWithTimeout(timeoutMs, answer, { ok: false, sentence: `the DNS lookup of ${name} timed out` })
   }
 }
 
-async function within<T>(timeoutMs: number, answer: Promise<T>, late: T): Promise<T> {
+async function raceWithTimeout<T>(timeoutMs: number, answer: Promise<T>, late: T): Promise<T> {
   let timer: NodeJS.Timeout | undefined
   const limit = new Promise<T>((resolve) => {
     timer = setTimeout(() => resolve(late), timeoutMs)

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { duration, port } from '../config/values.ts'
 import type { ProbeDriver } from '../ports/probe.ts'
 import type { ProbeDeps } from './deps.ts'
-import { quote, type Reading } from './socket/reading.ts'
+import { quote, type ResponseCheck } from './socket/reading.ts'
 
 const schema = z
   .strictObject({
@@ -50,15 +50,15 @@ export const tcp: ProbeDriver<TcpSettings, ProbeDeps> = {
   },
 }
 
-type Read = (bytes: Buffer) => Reading | undefined
+type BannerReader = (bytes: Buffer) => ResponseCheck | undefined
 
-function bannerOf({ banner, bannerPattern }: TcpSettings): Read | undefined {
+function bannerOf({ banner, bannerPattern }: TcpSettings): BannerReader | undefined {
   if (banner !== undefined) return readPrefix(Buffer.from(banner))
   if (bannerPattern !== undefined) return readPattern(new RegExp(bannerPattern))
   return undefined
 }
 
-function readPrefix(banner: Buffer): Read {
+function readPrefix(banner: Buffer): BannerReader {
   return (bytes) => {
     const both = Math.min(banner.length, bytes.length)
     if (bytes.compare(banner, 0, both, 0, both) !== 0) return { ok: false, detail: `unexpected banner ${quote(bytes)}` }
@@ -67,7 +67,7 @@ function readPrefix(banner: Buffer): Read {
 }
 
 /** Waits for more data if the pattern does not match yet, because the bytes may be the start of a longer greeting. */
-function readPattern(pattern: RegExp): Read {
+function readPattern(pattern: RegExp): BannerReader {
   return (bytes) =>
     pattern.test(bytes.toString('latin1')) ? { ok: true, detail: `banner ${quote(firstLine(bytes))}` } : undefined
 }

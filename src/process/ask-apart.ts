@@ -1,16 +1,20 @@
 import { fork } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { constants, setPriority } from 'node:os'
-import { spell } from '../core/phrase.ts'
+import { durationText } from '../core/phrase.ts'
 import type { Result } from '../core/result.ts'
 
-export type Bounds = { readonly timeoutMs: number; readonly heapMib: number; readonly signal: AbortSignal }
+export type SubprocessLimits = { readonly timeoutMs: number; readonly heapMib: number; readonly signal: AbortSignal }
 
 /**
  * Sends one request to a subprocess that calls `answerApart`, so that the work does not block probing and its memory is
  * freed afterwards. A failure's message has no subject, as in "took longer than 1 min".
  */
-export function askApart<Answer>(program: URL, question: object, bounds: Bounds): Promise<Result<{ answer: Answer }>> {
+export function runInSubprocess<Answer>(
+  program: URL,
+  question: object,
+  bounds: SubprocessLimits,
+): Promise<Result<{ answer: Answer }>> {
   const { promise, resolve } = Promise.withResolvers<Result<{ answer: Answer }>>()
   const fail = (sentence: string) => resolve({ ok: false, sentence })
   const child = fork(program, {
@@ -20,7 +24,7 @@ export function askApart<Answer>(program: URL, question: object, bounds: Bounds)
     signal: bounds.signal,
     killSignal: 'SIGKILL',
   })
-  const late = setTimeout(() => fail(`took longer than ${spell(bounds.timeoutMs)}`), bounds.timeoutMs)
+  const late = setTimeout(() => fail(`took longer than ${durationText(bounds.timeoutMs)}`), bounds.timeoutMs)
   child.on('message', (answer) => resolve({ ok: true, answer: answer as Answer }))
   child.on('error', ({ message }) => fail(`could not be run (${message})`))
   child.on('close', () => fail(`failed, or took more than ${bounds.heapMib} MiB of memory`))
@@ -32,7 +36,7 @@ export function askApart<Answer>(program: URL, question: object, bounds: Bounds)
 }
 
 /** Handles the request from `askApart` in the subprocess. */
-export function answerApart<Question>(answer: (question: Question) => unknown): void {
+export function serveParentRequest<Question>(answer: (question: Question) => unknown): void {
   try {
     setPriority(constants.priority.PRIORITY_BELOW_NORMAL)
     writeFileSync('/proc/self/oom_score_adj', '900')

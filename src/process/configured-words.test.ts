@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { secretWords } from './configured-words.ts'
+import { secretArguments } from './configured-words.ts'
 import { withoutSecrets } from './last-words.ts'
 
 describe('redacting echoed arguments', () => {
@@ -15,11 +15,11 @@ describe('redacting echoed arguments', () => {
     [['-c', 'exec outlet "--password=hunter2"'], 'login with *** refused'],
     [['-c', 'echo hunter2|outlet'], 'login with *** refused'],
   ])('a password in the arguments %j is redacted', (args, shown) => {
-    expect(withoutSecrets('login with hunter2 refused', secretWords(args))).toBe(shown)
+    expect(withoutSecrets('login with hunter2 refused', secretArguments(args))).toBe(shown)
   })
 
   test('the programs, options and addresses of a script are not redacted', () => {
-    const secrets = secretWords(['-c', 'curl --fail -u me:hunter2 10.0.0.5:8080 || snmpset -v2c 10.0.0.6'])
+    const secrets = secretArguments(['-c', 'curl --fail -u me:hunter2 10.0.0.5:8080 || snmpset -v2c 10.0.0.6'])
     const said = 'curl: (7) --fail: 10.0.0.5:8080 refused; snmpset: 10.0.0.6 refused'
     expect(withoutSecrets(said, secrets)).toBe(said)
   })

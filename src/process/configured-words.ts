@@ -23,20 +23,20 @@ export function publicAddress(address: string): string {
   return address.replace(/[?#].*$/s, '').replace(/^([a-z][a-z0-9+.-]*:\/\/)?.*@/is, '$1')
 }
 
-const PUBLIC = /^(?:on|off|status|identify|true|false|\d{1,5}|\/[^?@=]*|[\w-]+(?:\.[\w-]+)+(?::\d+)?)$/i
-const MIN_SECRET = 4
+const HARMLESS_ARGUMENT = /^(?:on|off|status|identify|true|false|\d{1,5}|\/[^?@=]*|[\w-]+(?:\.[\w-]+)+(?::\d+)?)$/i
+const MIN_SECRET_LENGTH = 4
 
 /** Returns the parts of a command's arguments that may be secret and must be redacted from the program's output. */
-export function secretWords(args: readonly string[]): string[] {
+export function secretArguments(args: readonly string[]): string[] {
   const values = args.flatMap((word) => [
     ...valuesOf(word),
-    ...(/\s/.test(word) ? inScript(word).flatMap(valuesOf) : []),
+    ...(/\s/.test(word) ? scriptArguments(word).flatMap(valuesOf) : []),
   ])
-  return values.filter((value) => value.length >= MIN_SECRET && !PUBLIC.test(value))
+  return values.filter((value) => value.length >= MIN_SECRET_LENGTH && !HARMLESS_ARGUMENT.test(value))
 }
 
 function valuesOf(word: string): string[] {
-  const value = word.startsWith('-') ? ofOption(word) : word
+  const value = word.startsWith('-') ? optionValue(word) : word
   if (value === undefined) return []
   const parts = /^[a-z][a-z0-9+.-]*:\/\/|[@?]/i.test(value) ? loginAndTokens(value) : []
   // The parts after `=` and `:` are included too, as in `--user me:password`.
@@ -49,7 +49,7 @@ function valuesOf(word: string): string[] {
 }
 
 /** Returns the value of `--password=x` or `-px`, unless the latter could be a multi-letter option. */
-function ofOption(word: string): string | undefined {
+function optionValue(word: string): string | undefined {
   return /=(.*)$/s.exec(word)?.[1] ?? /^-[a-z](?=.*[^a-z-])(.+)$/is.exec(word)?.[1]
 }
 
@@ -57,7 +57,7 @@ function ofOption(word: string): string | undefined {
 const SCRIPT_WORD = /(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s'"\\;|&()<>])+/gs
 
 /** Returns the unquoted words of an inline script, except for the names of the programs that it runs. */
-function inScript(script: string): string[] {
+function scriptArguments(script: string): string[] {
   const words = [...script.matchAll(SCRIPT_WORD)].filter(({ index, 0: word }) => {
     return /^\w+=/.test(word) || !/(?:^|[;|&(\n])\s*$/.test(script.slice(0, index))
   })
@@ -74,16 +74,16 @@ function loginAndTokens(address: string): string[] {
  * Matches the device IDs used until version 0.1, such as `command ["/usr/local/bin/outlet","--password","hunter2"]`. If
  * such an ID was truncated, it is removed together with all the text after it.
  */
-const WHOLE = /command (\["(?:[^"\\]|\\.)*"(?:,"(?:[^"\\]|\\.)*")*\])/g
-const BEGUN = /command \[(?:\\*"|&quot;|&#34;)[\s\S]*$/
-const FENCE = /\bfence_\w+(?: \w+=\S+)*/g
+const LEGACY_COMMAND_ID = /command (\["(?:[^"\\]|\\.)*"(?:,"(?:[^"\\]|\\.)*")*\])/g
+const TRUNCATED_COMMAND_ID = /command \[(?:\\*"|&quot;|&#34;)[\s\S]*$/
+const FENCE_DEVICE_ID = /\bfence_\w+(?: \w+=\S+)*/g
 
 /** Replaces the device IDs in a text from an earlier version with the current ones, which contain no secrets. */
-export function withoutConfiguredWords(text: string): string {
+export function redactLegacyDeviceIds(text: string): string {
   return text
-    .replace(WHOLE, (_, words: string) => commandIdentity(JSON.parse(words)))
-    .replace(BEGUN, 'a command')
-    .replace(FENCE, (id) =>
+    .replace(LEGACY_COMMAND_ID, (_, words: string) => commandIdentity(JSON.parse(words)))
+    .replace(TRUNCATED_COMMAND_ID, 'a command')
+    .replace(FENCE_DEVICE_ID, (id) =>
       /[@?]/.test(id) ? id.replace(/=(\S+)/g, (_, value: string) => `=${publicAddress(value)}`) : id,
     )
 }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { lastWords, withoutSecrets } from './last-words.ts'
+import { lastOutputLine, withoutSecrets } from './last-words.ts'
 import type { ChildOutcome } from './run-child.ts'
 
 const said = (stdout: string, stderr: string, more: Partial<ChildOutcome> = {}): ChildOutcome => ({
@@ -15,18 +15,18 @@ const said = (stdout: string, stderr: string, more: Partial<ChildOutcome> = {}):
 
 describe('the last line of output', () => {
   test('the last line comes from stderr, else from stdout, and is otherwise empty', () => {
-    expect(lastWords(said('out\n', 'first\nlast\n\n'), [])).toBe('last')
-    expect(lastWords(said('out\n\n', ' \n'), [])).toBe('out')
-    expect(lastWords(said('', ''), [])).toBe('')
+    expect(lastOutputLine(said('out\n', 'first\nlast\n\n'), [])).toBe('last')
+    expect(lastOutputLine(said('out\n\n', ' \n'), [])).toBe('out')
+    expect(lastOutputLine(said('', ''), [])).toBe('')
   })
 
   test('the last line has no terminal escapes and a limited length', () => {
-    expect(lastWords(said('', '\u001b[31mred\u001b[0m\tx\n'), [])).toBe('[31mred [0m x')
-    expect(lastWords(said('', 'x'.repeat(10_000)), []).length).toBeLessThan(250)
+    expect(lastOutputLine(said('', '\u001b[31mred\u001b[0m\tx\n'), [])).toBe('[31mred [0m x')
+    expect(lastOutputLine(said('', 'x'.repeat(10_000)), []).length).toBeLessThan(250)
   })
 
   test('the unfinished line of truncated output is omitted, because it may hold half a secret', () => {
-    expect(lastWords(said('', 'whole\npassword hunt', { truncated: true }), ['hunter2'])).toBe('whole')
+    expect(lastOutputLine(said('', 'whole\npassword hunt', { truncated: true }), ['hunter2'])).toBe('whole')
   })
 
   test.each([

@@ -1,13 +1,13 @@
 import type { ChildOutcome } from './run-child.ts'
 
-const MAX_SHOWN = 240
+const MAX_LINE_LENGTH = 240
 
 /**
  * Returns one line of a failed program's output for an error message, or an empty string if it printed nothing.
  * `choose` picks from the lines of stdout followed by stderr, and takes the last by default. Control characters are
  * removed, and secrets are redacted in all known encodings.
  */
-export function lastWords(
+export function lastOutputLine(
   outcome: ChildOutcome,
   secrets: readonly string[],
   choose: (lines: readonly string[]) => string | undefined = (lines) => lines.at(-1),
@@ -18,12 +18,12 @@ export function lastWords(
     // biome-ignore lint/suspicious/noControlCharactersInRegex: a program's output may hold terminal escapes
     .replace(/[\u0000-\u001f\u007f-\u009f]+/g, ' ')
     .trim()
-  return line.length > MAX_SHOWN ? `${line.slice(0, MAX_SHOWN)}…` : line
+  return line.length > MAX_LINE_LENGTH ? `${line.slice(0, MAX_LINE_LENGTH)}…` : line
 }
 
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
   // The longest encoding is replaced first, so that replacing a shorter one does not leave part of it behind.
-  const spellings = secrets.flatMap(spellingsOf).sort((a, b) => b.length - a.length)
+  const spellings = secrets.flatMap(encodingsOf).sort((a, b) => b.length - a.length)
   return spellings.reduce((rest, spelling) => rest.replaceAll(spelling, '***'), text)
 }
 
@@ -34,7 +34,7 @@ function wholeLines(text: string, cut: boolean): string[] {
   return text.split('\n').slice(0, cut ? -1 : undefined)
 }
 
-function spellingsOf(secret: string): string[] {
+function encodingsOf(secret: string): string[] {
   const inJson = JSON.stringify(secret).slice(1, -1)
   const inXml = secret
     .replaceAll('&', '&amp;')

@@ -7,7 +7,7 @@ const PAUSE_MS = 20
  * Reads a whole file of at most `maxBytes`, and terminates even for a device or a pipe. It waits up to `waitMs` for
  * data from a pipe. Besides system errors, it throws EFBIG (with `bytes` if the size is known) and ETIMEDOUT.
  */
-export function readWithin(file: string, maxBytes: number, waitMs = 0): Buffer {
+export function readFileBounded(file: string, maxBytes: number, waitMs = 0): Buffer {
   // Without O_NONBLOCK, opening a pipe that has no writer would block forever.
   const descriptor = openSync(file, constants.O_RDONLY | constants.O_NONBLOCK)
   try {

@@ -48,7 +48,7 @@ export type ChildOutcome = {
  * The variables that a child inherits. The others are withheld because they may contain the watchdog's secrets. LC_ALL
  * is set to C so that the output can be parsed.
  */
-const INHERITED = ['PATH', 'HOME', 'TZ', 'TMPDIR', 'LD_LIBRARY_PATH', 'PYTHONPATH', 'PERL5LIB']
+const INHERITED_VARIABLES = ['PATH', 'HOME', 'TZ', 'TMPDIR', 'LD_LIBRARY_PATH', 'PYTHONPATH', 'PERL5LIB']
 const DEFAULT_MAX_OUTPUT_BYTES = 1024 * 1024
 const DEFAULT_KILL_GRACE_MS = 500
 const DEFAULT_REAP_MS = 1_000
@@ -146,7 +146,7 @@ function supervise(
 
 function childEnvironment(added: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
   const env: NodeJS.ProcessEnv = { LC_ALL: 'C' }
-  for (const name of INHERITED) {
+  for (const name of INHERITED_VARIABLES) {
     if (process.env[name] !== undefined) env[name] = process.env[name]
   }
   return { ...env, ...added }
@@ -162,7 +162,7 @@ function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
 }
 
 function notStarted(request: ChildRequest, given: string, startedMs: number): ChildOutcome {
-  const code = given === 'EACCES' && isNowhere(request) ? 'ENOENT' : given
+  const code = given === 'EACCES' && isMissingFromPath(request) ? 'ENOENT' : given
   return {
     end: { kind: 'not-started', code, sentence: notStartedSentence(request.command, code) },
     stdout: '',
@@ -174,7 +174,7 @@ function notStarted(request: ChildRequest, given: string, startedMs: number): Ch
   }
 }
 
-function isNowhere({ command, env }: ChildRequest): boolean {
+function isMissingFromPath({ command, env }: ChildRequest): boolean {
   return !command.includes('/') && !inPath(command, childEnvironment(env).PATH ?? '')
 }
 

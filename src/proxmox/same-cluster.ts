@@ -12,10 +12,10 @@ export type EndpointStatus = {
  * majority decides, and a tie goes to the endpoint that is configured first. Member addresses are compared too, because
  * two clusters can have the same cluster and node names.
  */
-export function strangers(reported: readonly EndpointStatus[]): ReadonlyMap<string, string> {
+export function findForeignEndpoints(reported: readonly EndpointStatus[]): ReadonlyMap<string, string> {
   const groups: EndpointStatus[][] = []
   for (const each of reported) {
-    const group = groups.find(([first]) => first !== undefined && isSame(first.status, each.status))
+    const group = groups.find(([first]) => first !== undefined && isSameCluster(first.status, each.status))
     if (group === undefined) groups.push([each])
     else group.push(each)
   }
@@ -23,7 +23,8 @@ export function strangers(reported: readonly EndpointStatus[]): ReadonlyMap<stri
   const named = ([first]: EndpointStatus[]) => Number(first?.status.name !== undefined)
   const [main, ...others] = groups.toSorted((a, b) => b.length - a.length || named(b) - named(a))
   const foreign = new Map<string, string>()
-  for (const { endpoint, status } of others.flat()) foreign.set(endpoint, strangeness(endpoint, status, main ?? []))
+  for (const { endpoint, status } of others.flat())
+    foreign.set(endpoint, describeMismatch(endpoint, status, main ?? []))
   for (const { endpoint, status, configuredNode } of main ?? []) {
     const local = status.members.find((member) => member.local)?.name
     if (configuredNode === undefined || local === configuredNode) continue
@@ -36,7 +37,7 @@ export function strangers(reported: readonly EndpointStatus[]): ReadonlyMap<stri
   return foreign
 }
 
-function isSame(a: ClusterStatus, b: ClusterStatus): boolean {
+function isSameCluster(a: ClusterStatus, b: ClusterStatus): boolean {
   if (a.name !== b.name) return false
   const known = new Map(a.members.map(({ name, ip }) => [name, ip]))
   return b.members.some(({ name, ip }) => {
@@ -45,7 +46,7 @@ function isSame(a: ClusterStatus, b: ClusterStatus): boolean {
   })
 }
 
-function strangeness(endpoint: string, status: ClusterStatus, main: readonly EndpointStatus[]): string {
+function describeMismatch(endpoint: string, status: ClusterStatus, main: readonly EndpointStatus[]): string {
   const named = main[0]?.status.name
   const others = list(main.map((each) => each.endpoint))
   const own = status.name === undefined ? 'a node that is in no cluster' : `in cluster '${status.name}'`

@@ -2,23 +2,23 @@ import type { ClusterViews, NodeView, ReadError } from '../core/cluster/types.ts
 import { type At, elapsedMs } from '../core/time.ts'
 import type { EndpointState } from '../ports/cluster.ts'
 import type { EndpointPoller } from './polling/endpoint-poller.ts'
-import { strangers } from './same-cluster.ts'
+import { findForeignEndpoints } from './same-cluster.ts'
 
-export type Standing = {
+export type EndpointRoles = {
   /** The endpoints that belong to a different cluster, each with the reason. */
   readonly foreign: ReadonlyMap<EndpointPoller, ReadError>
   /** The active endpoint of each node. Other endpoints of the same node are used only if it fails. */
   readonly activeByNode: ReadonlyMap<string, EndpointPoller>
 }
 
-export function standingOf(pollers: readonly EndpointPoller[]): Standing {
+export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
   const reported = pollers.flatMap((poller) => {
     const status = poller.reads.status?.value
     if (status === undefined) return []
     const { configuredNode } = poller
     return [{ endpoint: poller.endpoint.name, status, configuredNode }]
   })
-  const sentences = strangers(reported)
+  const sentences = findForeignEndpoints(reported)
   const foreign = new Map<EndpointPoller, ReadError>()
   const activeByNode = new Map<string, EndpointPoller>()
   for (const poller of pollers) {
@@ -43,8 +43,8 @@ const FRESH_POLLS = 2.5
  * Chooses the endpoint that polls the cluster-wide sections. It keeps the previous choice while that has quorum, and
  * otherwise takes the first with quorum. If none has quorum, any responding endpoint is used.
  */
-export function askedOnce(
-  { activeByNode }: Standing,
+export function chooseClusterWidePoller(
+  { activeByNode }: EndpointRoles,
   before: EndpointPoller | undefined,
   now: At,
   pollMs: number,
@@ -57,7 +57,7 @@ export function askedOnce(
   return before !== undefined && among.includes(before) ? before : among[0]
 }
 
-export function viewsOf(cluster: string, pollers: readonly EndpointPoller[], standing: Standing): ClusterViews {
+export function viewsOf(cluster: string, pollers: readonly EndpointPoller[], standing: EndpointRoles): ClusterViews {
   const views: Record<string, NodeView> = {}
   let ownName: string | undefined
   for (const [node, poller] of standing.activeByNode) {
@@ -84,7 +84,7 @@ function viewOf(node: string, poller: EndpointPoller): NodeView {
 }
 
 /** Returns the state of each endpoint, followed by the cluster members that have no endpoint. */
-export function endpointsOf(pollers: readonly EndpointPoller[], standing: Standing): readonly EndpointState[] {
+export function endpointsOf(pollers: readonly EndpointPoller[], standing: EndpointRoles): readonly EndpointState[] {
   const states = pollers.map((poller): EndpointState => {
     const error = standing.foreign.get(poller) ?? poller.errors.status
     return {
@@ -101,7 +101,7 @@ export function endpointsOf(pollers: readonly EndpointPoller[], standing: Standi
  * Lists the members without an endpoint. The list is empty until every endpoint is identified, because an unidentified
  * one could belong to any member.
  */
-function withoutEndpoint(pollers: readonly EndpointPoller[], standing: Standing): EndpointState[] {
+function withoutEndpoint(pollers: readonly EndpointPoller[], standing: EndpointRoles): EndpointState[] {
   if (pollers.some(({ node }) => node === undefined)) return []
   const members = new Map<string, string | undefined>()
   for (const poller of standing.activeByNode.values()) {

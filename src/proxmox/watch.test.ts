@@ -1,16 +1,16 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import { selfSigned } from '../../test/sockets/certificate.ts'
-import { Disclosed } from '../config/secret.ts'
+import { InMemorySecret } from '../config/secret.ts'
 import { ManualClock } from '../engine/testing/manual-clock.ts'
 import type { ClusterWatch } from '../ports/cluster.ts'
 import { pveNode, statusOf } from './testing/pve-node.ts'
-import { type Answer, PveServer, type Script } from './testing/pve-server.ts'
+import { PveServer, type Script, type ScriptedResponse } from './testing/pve-server.ts'
 import { recorded, recordedText } from './testing/recorded.ts'
 import { watchCluster } from './watch.ts'
 
 const POLL_MS = 15_000
 const key = selfSigned('pve')
-const HANGS: Answer = { after: new Promise(() => {}) }
+const HANGS: ScriptedResponse = { after: new Promise(() => {}) }
 const NODES = ['pve1', 'pve2', 'pve3']
 const SECRET = '11111111-2222-3333-4444-555555555555'
 
@@ -29,7 +29,7 @@ async function site(scripts: readonly Script[], nodes: readonly (string | undefi
     {
       cluster: 'home',
       endpoints: servers.map(({ url }, i) => ({ url, ...(nodes[i] === undefined ? {} : { node: nodes[i] }) })),
-      auth: { kind: 'token', id: 'watchdog@pve!eyes', secret: new Disclosed(SECRET) },
+      auth: { kind: 'token', id: 'watchdog@pve!eyes', secret: new InMemorySecret(SECRET) },
       tls: { verify: false },
       pollMs: POLL_MS,
       timeoutMs: 10_000,

@@ -2,21 +2,28 @@ import type { ClusterViews, Section } from '../core/cluster/types.ts'
 import { failure } from '../core/result.ts'
 import type { ClusterAction } from '../core/state/features/cluster-actions.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { ApiOutcome, CallStat, EndpointState, GuestPlace, HistoryQuery, JournalQuery } from '../ports/cluster.ts'
+import type {
+  ApiOutcome,
+  CallStat,
+  EndpointState,
+  GuestLocation,
+  HistoryQuery,
+  JournalQuery,
+} from '../ports/cluster.ts'
 import type { WritableCluster } from '../ports/write-access.ts'
 import { type CallOutcome, Endpoint } from './api/endpoint.ts'
-import { Slots } from './api/slots.ts'
+import { Semaphore } from './api/slots.ts'
 import { act } from './asking/actions.ts'
-import type { ClusterAsk } from './asking/ask-cluster.ts'
-import { askCluster } from './asking/ask-cluster.ts'
-import { askMobility } from './asking/mobility.ts'
+import type { ClusterClient } from './asking/ask-cluster.ts'
+import { callWithFailover } from './asking/ask-cluster.ts'
+import { fetchMobility } from './asking/mobility.ts'
 import {
-  askHistory,
-  askJournal,
-  askPermissions,
-  askStorages,
-  askWakeAddress,
   explainTask,
+  fetchHistory,
+  fetchJournal,
+  fetchPermissions,
+  fetchStorages,
+  fetchWakeAddress,
   lookAtGuest,
 } from './asking/questions.ts'
 import { restorePoints } from './asking/restore-points.ts'
@@ -24,7 +31,7 @@ import { createVmApi } from './guests/vm-api.ts'
 import { EndpointPoller } from './polling/endpoint-poller.ts'
 import { TaskLogs } from './polling/tasks-section.ts'
 import type { ProxmoxSettings } from './settings.ts'
-import { askedOnce, endpointsOf, type Standing, standingOf, viewsOf } from './views.ts'
+import { assignRoles, chooseClusterWidePoller, type EndpointRoles, endpointsOf, viewsOf } from './views.ts'
 
 export type WatchParts = {
   readonly clock: Clock
@@ -48,17 +55,17 @@ class Watch implements WritableCluster {
   readonly #clock: Clock
   readonly #pollers: readonly EndpointPoller[]
   readonly #listeners = new Set<() => void>()
-  readonly #asking: ClusterAsk
+  readonly #client: ClusterClient
   #views: ClusterViews | undefined
-  #standing: Standing | undefined
-  #askedOnce: EndpointPoller | undefined
+  #roles: EndpointRoles | undefined
+  #clusterWidePoller: EndpointPoller | undefined
 
   constructor(settings: ProxmoxSettings, { clock, random }: WatchParts) {
     this.cluster = settings.cluster
     this.#clock = clock
     this.pollMs = settings.pollMs
     const { auth, tls, timeoutMs } = settings
-    const overall = new Slots(CALLS_PER_ENDPOINT * settings.endpoints.length)
+    const overall = new Semaphore(CALLS_PER_ENDPOINT * settings.endpoints.length)
     const logs = new TaskLogs()
     this.#pollers = settings.endpoints.map((endpoint) => {
       const api = new Endpoint(endpoint, { clock, auth, timeoutMs, overall, tls })
@@ -72,7 +79,7 @@ class Watch implements WritableCluster {
         configuredNode: endpoint.node,
       })
     })
-    this.#asking = { clock, ask: (kind, node, call) => this.#ask(kind, node, call), views: () => this.views() }
+    this.#client = { clock, ask: (kind, node, call) => this.#ask(kind, node, call), views: () => this.views() }
   }
 
   start(): void {
@@ -85,7 +92,7 @@ class Watch implements WritableCluster {
   }
 
   views(): ClusterViews {
-    this.#views ??= viewsOf(this.cluster, this.#pollers, this.#stand())
+    this.#views ??= viewsOf(this.cluster, this.#pollers, this.#currentRoles())
     return this.#views
   }
 
@@ -99,7 +106,7 @@ class Watch implements WritableCluster {
   }
 
   endpoints(): readonly EndpointState[] {
-    return endpointsOf(this.#pollers, this.#stand())
+    return endpointsOf(this.#pollers, this.#currentRoles())
   }
 
   async refresh(sections: readonly Section[]): Promise<void> {
@@ -107,66 +114,71 @@ class Watch implements WritableCluster {
   }
 
   journal(node: string, query: JournalQuery, signal?: AbortSignal) {
-    return askJournal(this.#asking, node, query, signal)
+    return fetchJournal(this.#client, node, query, signal)
   }
 
   history(query: HistoryQuery, signal?: AbortSignal) {
-    return askHistory(this.#asking, query, signal)
+    return fetchHistory(this.#client, query, signal)
   }
 
   permissions(signal?: AbortSignal) {
-    return askPermissions(this.#asking, signal)
+    return fetchPermissions(this.#client, signal)
   }
 
   wakeAddress(node: string, signal?: AbortSignal) {
-    return askWakeAddress(this.#asking, node, signal)
+    return fetchWakeAddress(this.#client, node, signal)
   }
 
   vms(signal: AbortSignal) {
-    return createVmApi(this.#asking, signal)
+    return createVmApi(this.#client, signal)
   }
 
-  restorePoints(guest: GuestPlace, signal?: AbortSignal) {
-    return restorePoints(this.#asking, guest, signal)
+  restorePoints(guest: GuestLocation, signal?: AbortSignal) {
+    return restorePoints(this.#client, guest, signal)
   }
 
   lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal) {
-    return lookAtGuest(this.#asking, guest, node, sinceS, signal)
+    return lookAtGuest(this.#client, guest, node, sinceS, signal)
   }
 
   mobility(guest: string, node: string, signal?: AbortSignal, batch?: object) {
-    return askMobility(this.#asking, guest, node, signal, batch)
+    return fetchMobility(this.#client, guest, node, signal, batch)
   }
 
   storages(node: string, signal?: AbortSignal) {
-    return askStorages(this.#asking, node, signal)
+    return fetchStorages(this.#client, node, signal)
   }
 
   explainTask(upid: string, status: string, signal?: AbortSignal) {
-    return explainTask(this.#asking, upid, status, signal)
+    return explainTask(this.#client, upid, status, signal)
   }
 
   act(action: ClusterAction, signal?: AbortSignal) {
-    return act(this.#asking, action, signal)
+    return act(this.#client, action, signal)
   }
 
   #changed(): void {
     this.#views = undefined
-    this.#standing = undefined
+    this.#roles = undefined
     for (const listener of this.#listeners) listener()
   }
 
-  #stand(): Standing {
-    this.#standing ??= standingOf(this.#pollers)
-    return this.#standing
+  #currentRoles(): EndpointRoles {
+    this.#roles ??= assignRoles(this.#pollers)
+    return this.#roles
   }
 
   #wanted(poller: EndpointPoller): { readonly all: boolean; readonly once: boolean } {
     // The roles are recomputed, because the response that the poller has just received may have changed them.
-    this.#standing = standingOf(this.#pollers)
-    this.#askedOnce = askedOnce(this.#standing, this.#askedOnce, this.#clock.now(), this.pollMs)
-    const isActive = poller.node !== undefined && this.#standing.activeByNode.get(poller.node) === poller
-    return { all: isActive, once: this.#askedOnce === poller }
+    this.#roles = assignRoles(this.#pollers)
+    this.#clusterWidePoller = chooseClusterWidePoller(
+      this.#roles,
+      this.#clusterWidePoller,
+      this.#clock.now(),
+      this.pollMs,
+    )
+    const isActive = poller.node !== undefined && this.#roles.activeByNode.get(poller.node) === poller
+    return { all: isActive, once: this.#clusterWidePoller === poller }
   }
 
   async #ask<T>(
@@ -174,7 +186,7 @@ class Watch implements WritableCluster {
     node: string | undefined,
     call: (endpoint: Endpoint) => Promise<CallOutcome<T>>,
   ): Promise<ApiOutcome<T>> {
-    const outcome = await askCluster(this.#inOrder(node), kind, call)
+    const outcome = await callWithFailover(this.#endpointsByPreference(node), kind, call)
     if (outcome === undefined) {
       return failure('unreachable', `No configured endpoint belongs to cluster ${this.cluster}.`)
     }
@@ -185,8 +197,8 @@ class Watch implements WritableCluster {
    * Orders the endpoints by preference. Responding endpoints come first, led by the node's own and then by those with
    * quorum.
    */
-  #inOrder(node: string | undefined): readonly Endpoint[] {
-    const { foreign } = this.#stand()
+  #endpointsByPreference(node: string | undefined): readonly Endpoint[] {
+    const { foreign } = this.#currentRoles()
     const rank = (poller: EndpointPoller) => {
       const there = poller.up ? 0 : 4
       const own = node !== undefined && poller.node === node ? 0 : 2

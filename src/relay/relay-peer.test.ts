@@ -3,8 +3,8 @@ import { type AddressInfo, createServer as createSocket } from 'node:net'
 import { afterEach, describe, expect, it } from 'vitest'
 import { FakeAlerting, fakeGate, RELAY_TOKEN } from '../../test/faces/fake-alerting.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
-import { serving } from '../../test/faces/serving.ts'
-import { Disclosed, Secret } from '../config/secret.ts'
+import { startTestServer } from '../../test/faces/serving.ts'
+import { InMemorySecret, Secret } from '../config/secret.ts'
 import { relayPeer } from './relay-peer.ts'
 
 const NEVER = new AbortController().signal
@@ -17,7 +17,7 @@ async function other() {
   const daemon = new FakeDaemon()
   const alerting = new FakeAlerting()
   daemon.alerting = alerting
-  const served = await serving(daemon, () => fakeGate())
+  const served = await startTestServer(daemon, () => fakeGate())
   closing.push(() => served.close())
   return { alerting, served, peer: served.url }
 }
@@ -33,7 +33,7 @@ async function stranger(listener: RequestListener): Promise<string> {
 }
 
 const peerAt = (peer: string, token = RELAY_TOKEN, timeoutMs = 5000) =>
-  relayPeer({ peer, token: new Disclosed(token), timeoutMs })
+  relayPeer({ peer, token: new InMemorySecret(token), timeoutMs })
 
 describe('the other relay', () => {
   it('the other relay reports the state of each key', async () => {
@@ -65,7 +65,7 @@ describe('the other relay', () => {
 
   it('a peer without a relay and a missing local secret are both explained', async () => {
     const daemon = new FakeDaemon()
-    const served = await serving(daemon)
+    const served = await startTestServer(daemon)
     closing.push(() => served.close())
     expect(await peerAt(served.url).ask(['a'], NEVER)).toMatchObject({ ok: false, code: 'not-found' })
     const token = new Secret({ env: 'NO_SUCH_VARIABLE_AT_ALL' })

@@ -1,8 +1,8 @@
-import { HOOKS, MAX_RELAY_KEYS, relayAnswer } from '../api/hooks.ts'
+import { HOOKS, MAX_RELAY_KEYS, relayResponse } from '../api/hooks.ts'
 import { type Revealable, SecretMissing } from '../config/secret.ts'
 import { parseJson } from '../core/json.ts'
 import { failure } from '../core/result.ts'
-import { type HttpAnswer, httpCall } from '../http-client/call.ts'
+import { type HttpResponse, httpCall } from '../http-client/call.ts'
 import type { KeyState, RelayAnswer, RelayPeer } from '../ports/relay-peer.ts'
 import type { Pinning } from '../tls/pinning.ts'
 
@@ -23,21 +23,29 @@ const TIMEOUT_MS = 5_000
  * is a failure.
  */
 export function relayPeer(settings: RelaySettings): RelayPeer {
-  return { ask: (keys, signal) => askAll(settings, [...new Set(keys)], signal) }
+  return { ask: (keys, signal) => queryInBatches(settings, [...new Set(keys)], signal) }
 }
 
-async function askAll(settings: RelaySettings, keys: readonly string[], signal: AbortSignal): Promise<RelayAnswer> {
+async function queryInBatches(
+  settings: RelaySettings,
+  keys: readonly string[],
+  signal: AbortSignal,
+): Promise<RelayAnswer> {
   const states: [string, KeyState][] = []
   for (let from = 0; from < keys.length; from += MAX_RELAY_KEYS) {
     const some = keys.slice(from, from + MAX_RELAY_KEYS)
-    const answer = await ask(settings, some, signal)
+    const answer = await queryStates(settings, some, signal)
     if (!answer.ok) return answer
     states.push(...Object.entries(answer.states))
   }
   return { ok: true, states: Object.fromEntries(states) }
 }
 
-async function ask(settings: RelaySettings, keys: readonly string[], signal: AbortSignal): Promise<RelayAnswer> {
+async function queryStates(
+  settings: RelaySettings,
+  keys: readonly string[],
+  signal: AbortSignal,
+): Promise<RelayAnswer> {
   const { peer, token, tls, timeoutMs = TIMEOUT_MS } = settings
   let authorization: string
   try {
@@ -54,10 +62,10 @@ async function ask(settings: RelaySettings, keys: readonly string[], signal: Abo
     signal,
     tls,
   })
-  return answer.ok ? readAnswer(answer, keys) : failure(answer.code, answer.sentence)
+  return answer.ok ? parseResponse(answer, keys) : failure(answer.code, answer.sentence)
 }
 
-function readAnswer({ status, text }: HttpAnswer, keys: readonly string[]): RelayAnswer {
+function parseResponse({ status, text }: HttpResponse, keys: readonly string[]): RelayAnswer {
   if (status === 401 || status === 403) {
     return failure('credentials-refused', 'the token was rejected: both relays need the same one')
   }
@@ -67,7 +75,7 @@ function readAnswer({ status, text }: HttpAnswer, keys: readonly string[]): Rela
   if (status !== 200) return failure('rejected', `the server returned HTTP ${status}`)
   const body = parseJson(text)
   if (body === undefined) return failure('malformed-answer', 'the response is not JSON')
-  const parsed = relayAnswer.safeParse(body)
+  const parsed = relayResponse.safeParse(body)
   if (!parsed.success) return failure('malformed-answer', 'the response is not from a relay')
   const { states } = parsed.data
   // The response is untrusted, so only the requested keys are taken from it. A missing key is unknown to the other

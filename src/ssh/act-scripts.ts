@@ -1,4 +1,4 @@
-import type { NodeAct } from '../ports/node-shell.ts'
+import type { NodeCommand } from '../ports/node-shell.ts'
 
 /** The common start of each script. `refuse` prints a reason and exits without making changes. */
 const BEGIN = `set -u
@@ -15,7 +15,7 @@ const HOLDERS = `find /proc/[0-9]*/fd -maxdepth 1 -lname '/dev/watchdog*' -print
  * The scripts that change a node. They are fixed text without external input, and none opens a watchdog device. Each
  * checks its preconditions again immediately before it acts.
  */
-export const ACT_SCRIPTS: Readonly<Record<NodeAct, string>> = {
+export const ACT_SCRIPTS: Readonly<Record<NodeCommand, string>> = {
   'mask-mux': `${BEGIN}
 systemctl mask watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not mask watchdog-mux'
 echo done

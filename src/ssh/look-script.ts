@@ -2,7 +2,7 @@
  * This script reports everything that could reset a node. It must not open /dev/watchdog, because closing the device
  * without the magic character resets the node. `find -lname` and `[ -e ]` do not open files.
  */
-export const LOOK_SCRIPT = `set -u
+export const INSPECT_NODE_SCRIPT = `set -u
 LC_ALL=C
 PATH="$PATH:/usr/sbin:/usr/bin:/sbin:/bin"
 export LC_ALL PATH

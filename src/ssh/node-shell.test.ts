@@ -3,10 +3,10 @@ import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { NODE_ACTS } from '../ports/node-shell.ts'
+import { NODE_COMMANDS } from '../ports/node-shell.ts'
 import { ACT_SCRIPTS } from './act-scripts.ts'
 import { isAddress, sshArguments } from './arguments.ts'
-import { LOOK_SCRIPT } from './look-script.ts'
+import { INSPECT_NODE_SCRIPT } from './look-script.ts'
 import { createNodeShell } from './node-shell.ts'
 import { FakeNode } from './testing/fake-node.ts'
 
@@ -62,7 +62,7 @@ describe('inspecting a node', () => {
     expect(looked).toMatchObject({ ok: true, facts: { deviceNode: true, holders: [{}, {}] } })
   })
 
-  test.each([['look', LOOK_SCRIPT] as const, ...Object.entries(ACT_SCRIPTS)])(
+  test.each([['look', INSPECT_NODE_SCRIPT] as const, ...Object.entries(ACT_SCRIPTS)])(
     'the script %s uses the device path only in comparisons, and is valid shell',
     (_, script) => {
       const places = script.split('\n').filter((line) => line.includes('/dev/watchdog'))
@@ -132,7 +132,7 @@ describe('actions on a node', () => {
 
   test('every node action requires root', async () => {
     node.program('id', 'echo 1000')
-    for (const act of NODE_ACTS) expect(await shell().act('pve1', act)).toMatchObject({ code: 'refused' })
+    for (const act of NODE_COMMANDS) expect(await shell().act('pve1', act)).toMatchObject({ code: 'refused' })
     expect(node.commands).toEqual([])
   })
 })
@@ -179,7 +179,7 @@ describe('the command line of ssh', () => {
     )
     expect(args).toContain(`UserKnownHostsFile="${settings().knownHostsFile}"`)
     expect(args.slice(-3)).toEqual(['--', '10.0.0.1', 'sh -s'])
-    expect(node.text('script')).toBe(LOOK_SCRIPT)
+    expect(node.text('script')).toBe(INSPECT_NODE_SCRIPT)
   })
 
   test('the real ssh reads a path with a space, a quote or a % unchanged', () => {

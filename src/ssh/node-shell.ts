@@ -1,8 +1,8 @@
-import { parseInside } from '../core/node-watchdog/inside.ts'
-import type { NodeAct } from '../ports/node-shell.ts'
+import { parseInspection } from '../core/node-watchdog/inside.ts'
+import type { NodeCommand } from '../ports/node-shell.ts'
 import type { WritableShell } from '../ports/write-access.ts'
 import { ACT_SCRIPTS } from './act-scripts.ts'
-import { LOOK_SCRIPT } from './look-script.ts'
+import { INSPECT_NODE_SCRIPT } from './look-script.ts'
 import { addressOf, runScript, unexpectedOutput } from './run-script.ts'
 import type { SshSettings } from './settings.ts'
 
@@ -12,9 +12,9 @@ export type ShellParts = {
   readonly timeoutMs?: number
 }
 
-const LOOK_MS = 20_000
+const INSPECT_TIMEOUT_MS = 20_000
 /** The timeout must exceed the 90 s that systemd gives a unit to stop. */
-const ACT_MS = 120_000
+const ACTION_TIMEOUT_MS = 120_000
 
 /** Creates a shell that runs OpenSSH as a child process, with one connection per command. */
 export function createNodeShell(cluster: string, settings: SshSettings, parts: ShellParts = {}): WritableShell {
@@ -48,14 +48,14 @@ class Shell implements WritableShell {
   }
 
   async look(node: string, signal?: AbortSignal) {
-    const outcome = await this.#run(node, LOOK_SCRIPT, LOOK_MS, signal)
+    const outcome = await this.#run(node, INSPECT_NODE_SCRIPT, INSPECT_TIMEOUT_MS, signal)
     if (!outcome.ok) return { ...outcome, mayHaveHappened: false }
-    const facts = parseInside(outcome.stdout)
+    const facts = parseInspection(outcome.stdout)
     return facts === undefined ? unexpectedOutput(node) : { ok: true as const, facts }
   }
 
-  async act(node: string, act: NodeAct, signal?: AbortSignal) {
-    const outcome = await this.#run(node, ACT_SCRIPTS[act], ACT_MS, signal)
+  async act(node: string, act: NodeCommand, signal?: AbortSignal) {
+    const outcome = await this.#run(node, ACT_SCRIPTS[act], ACTION_TIMEOUT_MS, signal)
     if (!outcome.ok) return outcome
     return outcome.stdout.trimEnd().endsWith('done') ? { ok: true as const } : unexpectedOutput(node)
   }

@@ -1,6 +1,6 @@
 import { closeSync, existsSync, fchownSync, mkdirSync, openSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { spell } from '../core/phrase.ts'
+import { durationText } from '../core/phrase.ts'
 import type { Result } from '../core/result.ts'
 import type { ShellFailure, ShellFailureCode } from '../ports/node-shell.ts'
 import { type ChildOutcome, runChild } from '../process/run-child.ts'
@@ -35,7 +35,7 @@ export async function runScript(
     const sentence = `No SSH address is configured for ${node}.`
     return { ok: false, code: 'not-configured', sentence, mayHaveHappened: false }
   }
-  const trouble = keepKnownHosts(settings.knownHostsFile)
+  const trouble = prepareKnownHosts(settings.knownHostsFile)
   if (trouble !== undefined) return { ok: false, code: 'failed', sentence: trouble, mayHaveHappened: false }
   const outcome = await runChild({
     command: program,
@@ -66,21 +66,22 @@ function failureOf(node: string, address: string, outcome: ChildOutcome, timeout
     return { ok: false, code: 'aborted', sentence: `The SSH command on ${place} was cancelled.`, mayHaveHappened: true }
   }
   if (outcome.timedOut) {
-    const sentence = `The SSH command on ${place} did not finish within ${spell(timeoutMs)}.`
+    const sentence = `The SSH command on ${place} did not finish within ${durationText(timeoutMs)}.`
     return { ok: false, code: 'timeout', sentence, mayHaveHappened: true }
   }
   if (end.kind === 'exited' && end.exitCode === REFUSED) {
     const why = /^refused (.{1,200})$/m.exec(stdout)?.[1] ?? 'no reason given'
-    return { ok: false, code: 'refused', sentence: `${place} refused: ${plain(why)}.`, mayHaveHappened: false }
+    return { ok: false, code: 'refused', sentence: `${place} refused: ${sanitizeOutput(why)}.`, mayHaveHappened: false }
   }
-  if (end.kind === 'exited' && end.exitCode === CONNECTION_FAILED) return connectionTrouble(place, plain(stderr))
+  if (end.kind === 'exited' && end.exitCode === CONNECTION_FAILED)
+    return connectionFailure(place, sanitizeOutput(stderr))
   const how =
     end.kind === 'exited'
       ? `exited with status ${end.exitCode}`
       : end.kind === 'signalled'
         ? `was killed by ${end.signal}`
         : 'did not exit'
-  const words = plain(stderr)
+  const words = sanitizeOutput(stderr)
   const sentence = `The SSH command on ${place} ${how}${words === '' ? '' : `: ${words}`}.`
   return { ok: false, code: 'failed', sentence, mayHaveHappened: true }
 }
@@ -92,7 +93,7 @@ export function unexpectedOutput(node: string): ShellFailure {
 }
 
 /** Creates the directory of the known hosts file. ssh does not create it, and would treat the host as new each time. */
-function keepKnownHosts(file: string): string | undefined {
+function prepareKnownHosts(file: string): string | undefined {
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
     const { uid, gid } = statSync(dirname(file))
@@ -110,7 +111,7 @@ function keepKnownHosts(file: string): string | undefined {
 }
 
 /** Reduces untrusted output to its last 300 characters on a single line. */
-function plain(text: string): string {
+function sanitizeOutput(text: string): string {
   return text
     .replaceAll(/[\p{Cc}\p{Cf}\s]+/gu, ' ')
     .trim()
@@ -119,7 +120,7 @@ function plain(text: string): string {
 }
 
 /** The error messages that OpenSSH 8 to 10 prints with LC_ALL=C. */
-const KNOWN: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
+const SSH_ERRORS: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
   [
     /REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed/i,
     'host-key',
@@ -139,8 +140,8 @@ const KNOWN: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
 ]
 
 /** Classifies exit status 255, which ssh uses for all of its own errors. `place` is the node name with its address. */
-function connectionTrouble(place: string, words: string): ShellFailure {
-  for (const [pattern, code, sentence] of KNOWN) {
+function connectionFailure(place: string, words: string): ShellFailure {
+  for (const [pattern, code, sentence] of SSH_ERRORS) {
     // A connection can also break while the script is running, so the script may have taken effect.
     if (pattern.test(words)) {
       const detail = code === 'unreachable' && words !== '' ? ` (${words})` : ''

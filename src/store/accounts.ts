@@ -37,7 +37,7 @@ const MIGRATIONS: readonly Migration[] = [
  * A file stays at schema 1 until a token with an expiry is added. Logins therefore need no write after an upgrade,
  * which would fail on a full disk. An older version only refuses a file whose expiry it would ignore.
  */
-const ON_OPENING = MIGRATIONS.slice(0, 1)
+const INITIAL_MIGRATIONS = MIGRATIONS.slice(0, 1)
 
 type AccountRow = Omit<Account, 'createdMs' | 'expiresMs'> & { created_ms: number; expires_ms?: number | null }
 
@@ -156,7 +156,7 @@ export class AccountFile implements AccountStore {
     this.#open = { database, inode }
     const found = schemaVersion(database)
     const accepted = found.version === 0 ? undefined : acceptSchema(this.#file, found, MIGRATIONS.length)
-    const ready = accepted?.ok === false ? accepted : migrate(database, ON_OPENING)
+    const ready = accepted?.ok === false ? accepted : migrate(database, INITIAL_MIGRATIONS)
     if (ready.ok) return { ok: true, database }
     this.close()
     return ready

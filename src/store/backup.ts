@@ -19,7 +19,7 @@ export type BackupOutcome = StoreResult<{ file: string }>
 export async function backupTo(database: DatabaseSync, file: string): Promise<BackupOutcome> {
   const target = resolve(file)
   const draft = `${target}.partial-${randomBytes(4).toString('hex')}`
-  if (existsSync(target)) return inTheWay(target)
+  if (existsSync(target)) return alreadyExistsFailure(target)
   try {
     closeSync(openSync(draft, 'wx', 0o640))
   } catch (error) {
@@ -27,9 +27,9 @@ export async function backupTo(database: DatabaseSync, file: string): Promise<Ba
   }
   try {
     await copyTo(database, draft)
-    const trouble = troubleIn(draft)
+    const trouble = integrityError(draft)
     if (trouble !== undefined) return failure('corrupt', `The backup ${target} failed its integrity check: ${trouble}.`)
-    return place(draft, target)
+    return moveIntoPlace(draft, target)
   } catch (error) {
     return failureOf(error, `The backup ${target} cannot be written`)
   } finally {
@@ -61,11 +61,11 @@ function removeDraft(draft: string): void {
   }
 }
 
-function inTheWay(target: string): StoreFailure {
+function alreadyExistsFailure(target: string): StoreFailure {
   return failure('exists', `The backup ${target} exists already and is not overwritten.`)
 }
 
-function troubleIn(draft: string): string | undefined {
+function integrityError(draft: string): string | undefined {
   const copy = new DatabaseSync(draft)
   try {
     // Exclusive mode avoids leaving a shared-memory file or journal files next to the copy.
@@ -77,7 +77,7 @@ function troubleIn(draft: string): string | undefined {
   }
 }
 
-function place(draft: string, target: string): BackupOutcome {
+function moveIntoPlace(draft: string, target: string): BackupOutcome {
   const fd = openSync(draft, 'r+')
   try {
     fsyncSync(fd)
@@ -89,10 +89,10 @@ function place(draft: string, target: string): BackupOutcome {
     linkSync(draft, target)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    if (code === 'EEXIST') return inTheWay(target)
+    if (code === 'EEXIST') return alreadyExistsFailure(target)
     // These errors mean that the file system has no hard links, as on a USB stick.
     if (code !== 'EPERM' && code !== 'ENOTSUP' && code !== 'ENOSYS' && code !== 'EMLINK') throw error
-    if (existsSync(target)) return inTheWay(target)
+    if (existsSync(target)) return alreadyExistsFailure(target)
     renameSync(draft, target)
   }
   syncDirectory(dirname(target))

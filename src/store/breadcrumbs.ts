@@ -16,7 +16,7 @@ import { z } from 'zod'
 import { failure } from '../core/result.ts'
 import type { Breadcrumb, Breadcrumbs, CommitOutcome } from '../ports/journal.ts'
 import { failureOf } from './failure.ts'
-import { renewIds } from './former-ids.ts'
+import { replaceLegacyIds } from './former-ids.ts'
 import { ensureDirectory, syncDirectory } from './state-directory.ts'
 
 const breadcrumbSchema = z.looseObject({
@@ -219,7 +219,7 @@ function read(folder: string, name: string): Breadcrumb | undefined {
     const stat = statSync(file)
     if (!stat.isFile() || stat.size > MAX_BREADCRUMB_BYTES) return undefined
     const text = readFileSync(file, 'utf8')
-    const renewed = renewIds(text)
+    const renewed = replaceLegacyIds(text)
     if (renewed !== text) tryToReplace(file, join(folder, `.${name}.draft`), renewed)
     const parsed = breadcrumbSchema.safeParse(JSON.parse(renewed))
     return parsed.success ? parsed.data : undefined

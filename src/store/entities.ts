@@ -1,7 +1,7 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { type Change, DURABLE, type DurableName, mapDurable, type Snapshot } from '../core/state/types.ts'
-import { renewIds } from './former-ids.ts'
-import { troubleWith } from './rows.ts'
+import { replaceLegacyIds } from './former-ids.ts'
+import { rowValidationError } from './rows.ts'
 
 /** An unreadable row. It is omitted from the snapshot and moved to the `quarantine` table, never deleted. */
 export type UnreadableRow = { readonly collection: DurableName; readonly key: string; readonly reason: string }
@@ -28,11 +28,11 @@ function readRow(collection: DurableName, text: unknown): { readonly value: unkn
   if (typeof text !== 'string') return { reason: 'it is not text' }
   let value: unknown
   try {
-    value = JSON.parse(renewIds(text))
+    value = JSON.parse(replaceLegacyIds(text))
   } catch {
     return { reason: 'it is not JSON' }
   }
-  const reason = troubleWith(collection, value)
+  const reason = rowValidationError(collection, value)
   return reason === undefined ? { value } : { reason }
 }
 
@@ -51,7 +51,7 @@ export function rowsOf(changes: readonly Change[]): { readonly rows: RowWrite[] 
   for (const { collection, key, value } of changes) {
     if (!isDurable(collection)) continue
     if (value !== undefined) {
-      const reason = troubleWith(collection, value)
+      const reason = rowValidationError(collection, value)
       if (reason !== undefined) return { invalid: `${collection} ${key}: ${reason}` }
     }
     rows.push({ collection, key, json: value === undefined ? undefined : JSON.stringify(value) })

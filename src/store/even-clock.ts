@@ -9,11 +9,11 @@ const CLOCK_TOLERANCE_MS = 60_000
  * Decides whether the wall clock can be trusted for computing ages. It must have agreed with the monotonic clock for
  * ten minutes.
  */
-export class EvenClock {
+export class ClockStability {
   #evenSince: At | undefined
 
   /** Reports whether the clock is stable. Call it regularly, because it only sees the times that are passed to it. */
-  isEven(now: At): boolean {
+  isStable(now: At): boolean {
     const since = this.#evenSince
     const jumped =
       since === undefined ||

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { commandIdentity } from '../process/configured-words.ts'
 import { alertUpdate } from './alerts/samples.ts'
 import { breadcrumbsIn } from './breadcrumbs.ts'
-import { renewIds } from './former-ids.ts'
+import { replaceLegacyIds } from './former-ids.ts'
 import { atOf, breadcrumb, openOrFail, removeDirectory, sampleEvent, temporaryDirectory } from './samples.ts'
 
 const WORDS = ['/usr/local/bin/outlet', '--password', 'hunter2 "x"', 'it\\s']
@@ -61,5 +61,5 @@ test.each([
   ['fence_ipmilan ip=10.0.0.5', 'fence_ipmilan ip=10.0.0.5'],
   ['{"a": 1.50, "b": "command [1]"', '{"a": 1.50, "b": "command [1]"'],
 ])('the legacy ID in %j is replaced, giving %j', (text, renewed) => {
-  expect(renewIds(text)).toBe(renewed)
+  expect(replaceLegacyIds(text)).toBe(renewed)
 })

@@ -25,13 +25,13 @@ export type OfflineState = {
  */
 const OLDEST_READABLE_SCHEMA = 3
 
-export type OfflineOpening = StoreResult<{ state: OfflineState }>
+export type OpenOfflineResult = StoreResult<{ state: OfflineState }>
 
 /**
  * Opens the state in `directory` read-only. It fails with `in-use` while a daemon is running, which must be queried
  * through its socket instead. A damaged file is rejected and left in place.
  */
-export function openOffline(directory: string, migrations = shippedMigrations()): OfflineOpening {
+export function openOffline(directory: string, migrations = shippedMigrations()): OpenOfflineResult {
   const file = stateFile(directory)
   const what = `The state file ${file} cannot be read`
   let database: DatabaseSync | undefined

@@ -10,7 +10,7 @@ import { syncDirectory } from './state-directory.ts'
  * `damaged` is a connection that is still open, because closing it would let SQLite modify the file before it is moved
  * aside.
  */
-export type DatabaseOpening = Result<{ database: DatabaseSync }, StoreFailure & { readonly damaged?: DatabaseSync }>
+export type OpenDatabaseResult = Result<{ database: DatabaseSync }, StoreFailure & { readonly damaged?: DatabaseSync }>
 
 /** The tables that must exist in the newest schema. */
 export const TABLES = [
@@ -46,7 +46,7 @@ function connect(file: string): DatabaseSync {
 }
 
 /** Opens an existing state file, checks its integrity, and brings its schema up to date. */
-export function openDatabase(file: string, migrations: readonly Migration[]): DatabaseOpening {
+export function openDatabase(file: string, migrations: readonly Migration[]): OpenDatabaseResult {
   const what = `The state file ${file} cannot be opened`
   let database: DatabaseSync | undefined
   try {
@@ -59,7 +59,7 @@ export function openDatabase(file: string, migrations: readonly Migration[]): Da
   }
 }
 
-function close(database: DatabaseSync | undefined, why: StoreFailure): DatabaseOpening {
+function close(database: DatabaseSync | undefined, why: StoreFailure): OpenDatabaseResult {
   if (database?.isOpen !== true) return why
   if (why.code === 'corrupt') return { ...why, damaged: database }
   database.close()
@@ -113,7 +113,7 @@ export function createDatabase(file: string, migrations: readonly Migration[]): 
       removeDraft(draft)
       return failure(migrated.code, `${what}. ${migrated.sentence}`)
     }
-    settle(draft, file)
+    moveIntoPlace(draft, file)
     return { ok: true }
   } catch (error) {
     if (database?.isOpen) database.close()
@@ -122,7 +122,7 @@ export function createDatabase(file: string, migrations: readonly Migration[]): 
   }
 }
 
-function settle(draft: string, file: string): void {
+function moveIntoPlace(draft: string, file: string): void {
   const fd = openSync(draft, 'r+')
   try {
     fsyncSync(fd)

@@ -6,9 +6,9 @@ import type { At } from '../core/time.ts'
 import type { UnreadableAlert } from './alerts/sql.ts'
 import { readSnapshot, type UnreadableRow } from './entities.ts'
 import { failureOf, type StoreResult } from './failure.ts'
-import { forgetFormerIds } from './former-ids.ts'
+import { scrubLegacyIds } from './former-ids.ts'
 import { type Migration, shippedMigrations } from './migrate.ts'
-import { createDatabase, type DatabaseOpening, openDatabase, TABLES } from './open-database.ts'
+import { createDatabase, type OpenDatabaseResult, openDatabase, TABLES } from './open-database.ts'
 import { DEFAULT_RETENTION } from './retention.ts'
 import { prepareDirectory, stateFile, syncDirectory } from './state-directory.ts'
 import { SqliteStore, type Store } from './store.ts'
@@ -33,7 +33,7 @@ export type StoreOptions = {
 }
 
 /** The condition in which the state was found when it was opened. */
-export type Found = {
+export type OpenReport = {
   /** True if a new state was created, because this is the first start or the old one is gone. */
   readonly created: boolean
   /**
@@ -48,22 +48,22 @@ export type Found = {
   readonly unreadable: readonly UnreadableRow[]
 }
 
-export type StoreOpening = StoreResult<{ store: Store; found: Found }>
+export type OpenStoreResult = StoreResult<{ store: Store; found: OpenReport }>
 
 /**
  * Opens the state or creates a new one. A damaged file never prevents startup: it is moved aside with its auxiliary
  * files and replaced. The call fails, without changing anything, if the path is unusable, the disk is too full for a
  * new file, or a newer version wrote the state. Never throws.
  */
-export function openStore(options: StoreOptions): StoreOpening {
+export function openStore(options: StoreOptions): OpenStoreResult {
   const prepared = prepareDirectory(options.directory)
   if (!prepared.ok) return prepared
   const file = stateFile(options.directory)
   const migrations = options.migrations ?? shippedMigrations()
-  const standing = standingOf(file)
+  const standing = inspectStateFile(file)
   if (!standing.ok) return standing
   if (standing.lost !== undefined) return recover(options, file, migrations, standing.lost)
-  if (standing.missing) return begin(options, file, migrations, { created: true })
+  if (standing.missing) return createAndOpen(options, file, migrations, { created: true })
   const opening = openDatabase(file, migrations)
   if (opening.ok) return finish(opening.database, options, file, { created: false })
   if (opening.code !== 'corrupt') return opening
@@ -71,13 +71,13 @@ export function openStore(options: StoreOptions): StoreOpening {
 }
 
 /** `lost` is the reason why the state cannot be recovered. */
-type Standing = StoreResult<{ missing: boolean; lost?: string }>
+type FileCondition = StoreResult<{ missing: boolean; lost?: string }>
 
 /** SQLite treats a shorter file as an empty database and would discard its journal. */
 const MIN_DATABASE_BYTES = 512
 
 /** Inspects the state file before SQLite opens it. */
-function standingOf(file: string): Standing {
+function inspectStateFile(file: string): FileCondition {
   const wal = `${file}-wal`
   try {
     const stat = lstatSync(file, { throwIfNoEntry: false })
@@ -100,14 +100,14 @@ function recover(
   migrations: readonly Migration[],
   why: string,
   damaged?: DatabaseSync,
-): StoreOpening {
+): OpenStoreResult {
   const moved = moveAside(file, options.now().wallMs)
   // The connection is only closed after the move. SQLite then notices that the file has moved and leaves it and its
   // journal unchanged.
   if (damaged?.isOpen) damaged.close()
   if (!moved.ok) return failure(moved.code, `${why} ${moved.sentence}`)
   const sentence = `${why} It was moved to ${moved.movedTo}, and a new state was created.`
-  return begin(options, file, migrations, {
+  return createAndOpen(options, file, migrations, {
     created: true,
     recovered: 'corrupt',
     movedAsideTo: moved.movedTo,
@@ -115,14 +115,14 @@ function recover(
   })
 }
 
-function begin(
+function createAndOpen(
   options: StoreOptions,
   file: string,
   migrations: readonly Migration[],
-  found: Omit<Found, 'unreadable'>,
-): StoreOpening {
+  found: Omit<OpenReport, 'unreadable'>,
+): OpenStoreResult {
   const created = createDatabase(file, migrations)
-  const opening: DatabaseOpening = created.ok ? openDatabase(file, migrations) : created
+  const opening: OpenDatabaseResult = created.ok ? openDatabase(file, migrations) : created
   if (opening.ok) return finish(opening.database, options, file, found)
   opening.damaged?.close()
   const before = found.movedAsideTo === undefined ? '' : `The former state was moved to ${found.movedAsideTo}. `
@@ -133,9 +133,9 @@ function begin(
  * Scrubs legacy device IDs if possible. On a full disk the next start retries, and loaded rows get the new IDs in any
  * case.
  */
-function tryToForgetFormerIds(database: DatabaseSync): void {
+function tryToScrubLegacyIds(database: DatabaseSync): void {
   try {
-    forgetFormerIds(database, TABLES)
+    scrubLegacyIds(database, TABLES)
   } catch {
     // Any problem with the file is reported by the next operation that needs it.
   }
@@ -145,11 +145,11 @@ function finish(
   database: DatabaseSync,
   options: StoreOptions,
   file: string,
-  found: Omit<Found, 'unreadable'>,
-): StoreOpening {
+  found: Omit<OpenReport, 'unreadable'>,
+): OpenStoreResult {
   const { retentionMs = DEFAULT_RETENTION.retentionMs, maxEvents = DEFAULT_RETENTION.maxEvents } = options
   try {
-    tryToForgetFormerIds(database)
+    tryToScrubLegacyIds(database)
     const { unreadable } = readSnapshot(database)
     const { now, maxAlerts, onUnreadableAlert } = options
     const limits = { retentionMs, maxEvents, maxAlerts }
@@ -165,7 +165,7 @@ function finish(
  * The suffixes of SQLite's auxiliary files. They keep the database's prefix, so that the moved database can still be
  * opened.
  */
-const COMPANIONS = ['-wal', '-shm', '-journal']
+const AUXILIARY_SUFFIXES = ['-wal', '-shm', '-journal']
 
 /**
  * Renames an unusable state file and its auxiliary files to `FILE.corrupt-TIME`, without deleting or overwriting
@@ -175,7 +175,7 @@ const COMPANIONS = ['-wal', '-shm', '-journal']
 function moveAside(file: string, wallMs: number): StoreResult<{ movedTo: string }> {
   const movedTo = freeName(file, wallMs)
   try {
-    for (const suffix of ['', ...COMPANIONS]) {
+    for (const suffix of ['', ...AUXILIARY_SUFFIXES]) {
       if (existsSync(file + suffix)) renameSync(file + suffix, movedTo + suffix)
     }
     syncDirectory(dirname(file))
@@ -189,6 +189,6 @@ function freeName(file: string, wallMs: number): string {
   const stamp = new Date(wallMs).toISOString().replace(/[-:]|\.\d+/g, '')
   for (let count = 1; ; count += 1) {
     const name = `${file}.corrupt-${stamp}${count === 1 ? '' : `-${count}`}`
-    if (!['', ...COMPANIONS].some((suffix) => existsSync(name + suffix))) return name
+    if (!['', ...AUXILIARY_SUFFIXES].some((suffix) => existsSync(name + suffix))) return name
   }
 }

@@ -2,12 +2,12 @@ import { closeSync, constants, fdatasyncSync, fstatSync, openSync, readFileSync,
 import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { z } from 'zod'
-import type { Incoming } from '../core/alert-catalog/types.ts'
+import type { InboxItem } from '../core/alert-catalog/types.ts'
 import { failure } from '../core/result.ts'
 import { type Change, DURABLE, type Event, type Snapshot } from '../core/state/types.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'
 import { failureOf } from './failure.ts'
-import { troubleWith } from './rows.ts'
+import { rowValidationError } from './rows.ts'
 import { syncDirectory } from './state-directory.ts'
 
 const SLOT_BYTES = 128 * 1024
@@ -18,7 +18,7 @@ const slotSchema = z.object({
   rows: z.array(
     z
       .object({ collection: z.enum(DURABLE), key: z.string(), value: z.unknown().optional() })
-      .refine(({ collection, value }) => value === undefined || troubleWith(collection, value) === undefined),
+      .refine(({ collection, value }) => value === undefined || rowValidationError(collection, value) === undefined),
   ),
 })
 
@@ -64,7 +64,7 @@ export class JournalWithReserve implements Journal {
     return before !== undefined && before.nextId > (after?.nextId ?? 0) ? { ...snapshot, meta: stored.meta } : snapshot
   }
 
-  commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly Incoming[]): CommitOutcome {
+  commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly InboxItem[]): CommitOutcome {
     const hasRows = this.#rows.length > 0
     const outcome = this.#journal.commit(hasRows ? [...this.#rows, ...changes] : changes, events, incoming)
     if (outcome.ok && (hasRows || !this.#isReady)) {

@@ -1,6 +1,6 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import type { At } from '../core/time.ts'
-import { EvenClock } from './even-clock.ts'
+import { ClockStability } from './even-clock.ts'
 
 export type RetentionLimits = {
   /** Events older than this are removed. */
@@ -26,7 +26,7 @@ export class Retention {
   readonly #firstToKeep: StatementSync
   readonly #bounds: StatementSync
   readonly #remove: StatementSync
-  readonly #clock = new EvenClock()
+  readonly #clock = new ClockStability()
 
   constructor(database: DatabaseSync, limits: RetentionLimits) {
     this.#limits = limits
@@ -58,7 +58,7 @@ export class Retention {
     const { last } = this.#bounds.get() as { last: number | null }
     if (last === null) return 0
     const byCount = last - this.#limits.maxEvents + 1
-    if (!this.#clock.isEven(now)) return byCount
+    if (!this.#clock.isStable(now)) return byCount
     const young = this.#firstToKeep.get(now.wallMs - this.#limits.retentionMs, now.wallMs) as { id: number } | undefined
     return Math.max(byCount, young?.id ?? byCount)
   }

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { row } from '../core/node-watchdog/testing/sights.ts'
-import { troubleWith } from './rows.ts'
+import { rowValidationError } from './rows.ts'
 
 test('a disarm row is usable if it is permanent or has a deadline, and not otherwise', () => {
   const { rearmAt: _, ...endless } = row()
-  for (const good of [row(), { ...endless, forGood: true }]) expect(troubleWith('disarms', good)).toBeUndefined()
+  for (const good of [row(), { ...endless, forGood: true }]) expect(rowValidationError('disarms', good)).toBeUndefined()
   for (const bad of [endless, {}, null, 'row', { ...row(), goal: 'off' }]) {
-    expect(troubleWith('disarms', bad)).toBeDefined()
+    expect(rowValidationError('disarms', bad)).toBeDefined()
   }
 })

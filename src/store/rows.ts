@@ -340,14 +340,14 @@ export const ROWS = {
 } as const
 
 /** A compile-time check that the schemas accept every record that the core can produce. */
-type Refused = {
+type RejectedCollections = {
   [C in DurableName]: Durable[C][string] extends z.input<(typeof ROWS)[C]> ? never : C
 }[DurableName]
-const nothingRefused: [Refused] extends [never] ? true : Refused = true
-void nothingRefused
+const schemasAcceptAll: [RejectedCollections] extends [never] ? true : RejectedCollections = true
+void schemasAcceptAll
 
 /** Returns the reason why a row is invalid, or undefined if it is valid. */
-export function troubleWith(collection: DurableName, value: unknown): string | undefined {
+export function rowValidationError(collection: DurableName, value: unknown): string | undefined {
   const parsed = ROWS[collection].safeParse(value)
   if (parsed.success) return undefined
   const issue = parsed.error.issues[0]

@@ -1,5 +1,5 @@
 import type { DatabaseSync } from 'node:sqlite'
-import type { Incoming } from '../core/alert-catalog/types.ts'
+import type { InboxItem } from '../core/alert-catalog/types.ts'
 import { failure } from '../core/result.ts'
 import type { Change, Event, Snapshot } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
@@ -54,7 +54,7 @@ type Settings = {
 }
 
 /** The data of one commit. */
-type Work = { readonly rows: readonly RowWrite[]; readonly events: readonly Event[]; readonly incoming?: string }
+type CommitData = { readonly rows: readonly RowWrite[]; readonly events: readonly Event[]; readonly incoming?: string }
 
 export class SqliteStore implements Store {
   readonly file: string
@@ -100,17 +100,17 @@ export class SqliteStore implements Store {
    * Commits atomically, and returns once the data is on disk. If the disk fails at the very last step, a commit that
    * was reported as failed may still appear in full after a crash, unless a later commit has replaced it.
    */
-  commit(changes: readonly Change[], events: readonly Event[], incoming: readonly Incoming[] = []): CommitOutcome {
+  commit(changes: readonly Change[], events: readonly Event[], incoming: readonly InboxItem[] = []): CommitOutcome {
     const encoded = rowsOf(changes)
-    if ('invalid' in encoded) return notItsShape(encoded.invalid)
+    if ('invalid' in encoded) return malformedRecordFailure(encoded.invalid)
     if (encoded.rows.length === 0 && events.length === 0 && incoming.length === 0) return { ok: true }
     if (incoming.length === 0) return this.#commit({ rows: encoded.rows, events })
     const alerts = encodeIncoming(incoming)
-    if ('invalid' in alerts) return notItsShape(`alert ${alerts.invalid}`)
+    if ('invalid' in alerts) return malformedRecordFailure(`alert ${alerts.invalid}`)
     return this.#commit({ rows: encoded.rows, events, incoming: alerts.json })
   }
 
-  #commit({ rows, events, incoming }: Work): CommitOutcome {
+  #commit({ rows, events, incoming }: CommitData): CommitOutcome {
     const what = 'The state cannot be written'
     try {
       const written = this.#writer.write(what, () => {
@@ -171,6 +171,6 @@ export class SqliteStore implements Store {
   }
 }
 
-function notItsShape(what: string): StoreFailure {
+function malformedRecordFailure(what: string): StoreFailure {
   return failure('invalid', `The state cannot be written: a record is malformed (${what}).`)
 }

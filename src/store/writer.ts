@@ -3,7 +3,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import { failure } from '../core/result.ts'
 import { failureOf, type StoreResult } from './failure.ts'
 
-export type Written<T> = StoreResult<{ value: T }>
+export type WriteResult<T> = StoreResult<{ value: T }>
 
 /**
  * The only writer of the state. It runs one transaction at a time, and only if it would reach the file that the next
@@ -33,7 +33,7 @@ export class Writer {
    * `The state cannot be written`. SQLite errors are returned as failures. Any other error is rethrown after the
    * rollback.
    */
-  write<T>(what: string, work: () => T): Written<T> {
+  write<T>(what: string, work: () => T): WriteResult<T> {
     if (this.#writing) throw new Error('A transaction of the state was begun within another.')
     const usable = this.usable(what)
     if (!usable.ok) return usable

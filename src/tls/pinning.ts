@@ -43,7 +43,7 @@ export type PinOutcome = Result<{ pin: Pin }>
  */
 const CURVES = 'X25519:P-256:P-384:P-521'
 
-let anyone: SecureContext | undefined
+let contextWithoutCa: SecureContext | undefined
 
 /**
  * Loads the policy for a `tls` setting. An unreadable or invalid CA file is returned as a failure rather than thrown.
@@ -51,17 +51,17 @@ let anyone: SecureContext | undefined
 export function loadPin(settings: Pinning): PinOutcome {
   if ('ca' in settings) return loadCa(settings.ca)
   // The list of authorities is empty, because the system's hundred or more would use memory and are not needed here.
-  anyone ??= contextTrusting([])
-  if (!('fingerprint' in settings)) return { ok: true, pin: { context: anyone, refusal: () => undefined } }
-  const wanted = bare(settings.fingerprint)
+  contextWithoutCa ??= contextTrusting([])
+  if (!('fingerprint' in settings)) return { ok: true, pin: { context: contextWithoutCa, refusal: () => undefined } }
+  const wanted = normalizeFingerprint(settings.fingerprint)
   return {
     ok: true,
     pin: {
-      context: anyone,
+      context: contextWithoutCa,
       refusal: (socket) => {
         const got = socket.getPeerX509Certificate()?.fingerprint256
         if (got === undefined) return 'it presented no certificate, but one is pinned'
-        return bare(got) === wanted ? undefined : `its certificate is not the pinned one (it is ${got})`
+        return normalizeFingerprint(got) === wanted ? undefined : `its certificate is not the pinned one (it is ${got})`
       },
     },
   }
@@ -100,4 +100,4 @@ function caRefusal(socket: TLSSocket): string | undefined {
   return `its certificate is not signed by the pinned authority (${code})`
 }
 
-const bare = (fingerprint: string) => fingerprint.replaceAll(':', '').toLowerCase()
+const normalizeFingerprint = (fingerprint: string) => fingerprint.replaceAll(':', '').toLowerCase()

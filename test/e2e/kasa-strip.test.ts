@@ -7,13 +7,13 @@ import {
   LAB_CREDENTIALS,
   type Lab,
   type LabOptions,
-  type Mishap,
+  type RequestFault,
   SETUP_CREDENTIALS,
   startLab,
   type Transport,
 } from '../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
-import type { Outcome, OutletReading, PowerDevice } from '../../src/ports/power-device.ts'
+import type { DeviceOutcome, OutletReading, PowerDevice } from '../../src/ports/power-device.ts'
 import { kasaDriver } from '../../src/power-devices/kasa/driver.ts'
 import { smallLab } from './site/lab-site.ts'
 import { slowness } from './site/slowness.ts'
@@ -89,7 +89,7 @@ const timerOf = ({ lab }: Bench, outlet: number) => lab.state().strips[0]!.outle
 const relays = ({ lab }: Bench) => lab.state().strips[0]!.outlets.map(({ on }) => on)
 
 /** Returns the state that a call reported, or its error code and whether it may have taken effect. */
-function summaryOf(outcome: Outcome<OutletReading>): string {
+function summaryOf(outcome: DeviceOutcome<OutletReading>): string {
   if (outcome.ok) return outcome.value.state
   expect(outcome.error.sentence).not.toContain(LAB_CREDENTIALS.password)
   return `${outcome.error.code}${outcome.error.mayHaveLanded ? ', may have landed' : ''}`
@@ -158,7 +158,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     behaved(on)
   })
 
-  const oneTime: [string, Mishap][] = [
+  const oneTime: [string, RequestFault][] = [
     ['a command that is lost', { kind: 'lose-command', count: 1 }],
     ['a command that is lost silently', { kind: 'lose-command', count: 1, how: 'silence' }],
     ['a response that is lost', { kind: 'lose-answer', count: 1 }],
@@ -166,7 +166,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     ['a duplicated response', { kind: 'double-answer', count: 1 }],
     ['every response duplicated', { kind: 'double-answer', count: 9, of: 'any' }],
     ['a lost read', { kind: 'lose-answer', count: 1, of: 'any' }],
-    ...GARBAGE.map((garbage): [string, Mishap] => [
+    ...GARBAGE.map((garbage): [string, RequestFault] => [
       `garbage once: ${garbage}`,
       { kind: 'garbage-answer', count: 1, garbage },
     ]),
@@ -179,7 +179,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     behaved(on)
   })
 
-  const lasting: [string, Mishap, string, boolean][] = [
+  const lasting: [string, RequestFault, string, boolean][] = [
     ['commands are lost', { kind: 'lose-command', count: 9 }, 'unreachable, may have landed', true],
     [
       'commands are lost silently',
@@ -221,7 +221,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     expect(summaryOf(await turnOff(on, '0'))).toBe(says)
     expect(isOn(on, 0)).toBe(stays)
     expect(relays(on).slice(1)).toEqual([true, true, true])
-    on.strip.clearMishaps()
+    on.strip.clearScheduledFaults()
     expect(summaryOf(await turnOff(on, '0'))).toBe('off')
     expect(summaryOf(await on.device.turnOn('0', never()))).toBe('on')
     behaved(on)
@@ -234,7 +234,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     expect(isOn(on, 0)).toBe(true)
     expect(await on.lab.until(({ strips }) => strips[0]?.outlets[0]?.on === false, PATIENCE_MS)).toBe(true)
     expect(summaryOf(await on.device.read('0', never()))).toBe('off')
-    on.strip.clearMishaps()
+    on.strip.clearScheduledFaults()
     on.strip.plan({ kind: 'repeat-command', count: 1, delayMs: 3_000_000 * on.slow })
     expect(summaryOf(await turnOff(on, '1'))).toBe('off')
     expect(summaryOf(await on.device.turnOn('1', never()))).toBe('on')

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import type { UpdateRunAnswer } from '../../src/api/updates.ts'
+import type { UpdateRunResponse } from '../../src/api/updates.ts'
 import { labDirectory, labPaths, runningLabs } from '../../src/app/lab/lab-directory.ts'
 import { CommandLine, run } from '../faces/command-line.ts'
 
@@ -30,7 +30,7 @@ async function startLabCommand() {
   const { configuration } = labPaths(labDirectory(env, (await runningLabs(env)).running[0]))
   writeFileSync(configuration, readFileSync(configuration, 'utf8').replace('offHold: 10m', 'offHold: 30s'))
   await command('config reload')
-  const status = async (): Promise<UpdateRunAnswer> => JSON.parse(await command('updates status --json')).run
+  const status = async (): Promise<UpdateRunResponse> => JSON.parse(await command('updates status --json')).run
   return { command, status, prints, ranSsh: () => existsSync(sshRan) }
 }
 

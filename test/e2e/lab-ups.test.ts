@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { PacedClock } from '../../src/app/system-clock.ts'
-import { Disclosed } from '../../src/config/secret.ts'
+import { InMemorySecret } from '../../src/config/secret.ts'
 import type { UpsReading } from '../../src/core/state/features/ups-site.ts'
 import { LAB_UPSD_USER, startLab } from '../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
@@ -12,7 +12,7 @@ test('the NUT client can read the UPS of the lab', async (context) => {
   const lab = await startLab({ spec: homeLabWithUps(), network: await claimNetwork(), ports: FREE_PORTS })
   context.onTestFinished(() => lab.stop())
   const upsd = lab.state().upsd as NonNullable<ReturnType<typeof lab.state>['upsd']>
-  const password = new Disclosed(LAB_UPSD_USER.password)
+  const password = new InMemorySecret(LAB_UPSD_USER.password)
   const { username } = LAB_UPSD_USER
   const unit = { name: 'rack', host: upsd.address, port: upsd.port, upsName: 'ups', username, password }
   const parts = { clock: new PacedClock(1), random: Math.random }

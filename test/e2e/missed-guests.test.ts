@@ -1,5 +1,5 @@
 import { expect, type TestContext, test } from 'vitest'
-import { type Answer, type Asked, PveServer } from '../../src/proxmox/testing/pve-server.ts'
+import { PveServer, type ReceivedRequest, type ScriptedResponse } from '../../src/proxmox/testing/pve-server.ts'
 import { selfSigned } from '../sockets/certificate.ts'
 import { openAlertSite } from './site/alert-site.ts'
 
@@ -24,7 +24,7 @@ class BootedNode {
     return upid
   }
 
-  answer({ method, path, params }: Asked): Answer | undefined {
+  answer({ method, path, params }: ReceivedRequest): ScriptedResponse | undefined {
     const [, vmid] = /^\/nodes\/tower\/qemu\/(\d+)\//.exec(path) ?? []
     if (method === 'POST' && vmid !== undefined) {
       this.started.push(vmid)

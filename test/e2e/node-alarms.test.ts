@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { type Asked, PveServer } from '../../src/proxmox/testing/pve-server.ts'
+import { PveServer, type ReceivedRequest } from '../../src/proxmox/testing/pve-server.ts'
 import { selfSigned } from '../sockets/certificate.ts'
 import { openAlertSite } from './site/alert-site.ts'
 
@@ -12,7 +12,7 @@ const LINES = [
 
 const cursor = (index: number) => `s=1;i=${index};b=1;m=${index};t=1;x=1`
 
-function answer({ path, params }: Asked) {
+function answer({ path, params }: ReceivedRequest) {
   const news = params.startcursor === cursor(1) ? [cursor(1), ...LINES, cursor(2)] : []
   const rows: Record<string, unknown> = {
     '/version': { version: '9.2.11', release: '9.2', repoid: 'x' },

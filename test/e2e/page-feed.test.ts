@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { type HostHistory, PAGE_PATHS, type Update } from '../../src/api/page.ts'
+import { type HostHistory, type OverviewUpdate, PAGE_PATHS } from '../../src/api/page.ts'
 import { addToken } from '../../src/app/access/manage.ts'
 import { Caller } from '../faces/caller.ts'
 import { firing, fromAlertmanager, openAlertSite } from './site/alert-site.ts'
@@ -23,7 +23,7 @@ test('history is recorded before any page is open, and notifications link to the
   await expect.poll(async () => (await get<{ rounds: number }>('/api/v1/health')).rounds).toBeGreaterThan(2)
   expect((await get<HostHistory>(PAGE_PATHS.history.replace(':host', 'nas'))).timesS.length).toBeGreaterThan(1)
 
-  const tables = async () => (await get<Update>(PAGE_PATHS.overview)).tables
+  const tables = async () => (await get<OverviewUpdate>(PAGE_PATHS.overview)).tables
   await expect.poll(async () => (await tables())?.hosts?.rows[0]?.answers).toContain('+')
   const expectLink = async (name: string, base: string) => {
     await site.post('/hooks/alertmanager', fromAlertmanager([firing(name)]))

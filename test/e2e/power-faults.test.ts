@@ -116,7 +116,7 @@ describe.concurrent('a strip that cannot be used', () => {
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'power-device-unreachable')
     expect(site.lab.state().switchings).toEqual([])
-    site.lab.strip('strip').clearMishaps()
+    site.lab.strip('strip').clearScheduledFaults()
     await daemon.reports('cycle-done')
     await rests(site, daemon)
     expect(site.lab.state().cuts).toHaveLength(1)

@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto'
 import { afterEach, describe, expect, it } from 'vitest'
 import { PacedClock } from '../../src/app/system-clock.ts'
-import { Disclosed } from '../../src/config/secret.ts'
+import { InMemorySecret } from '../../src/config/secret.ts'
 import type { Event } from '../../src/core/state/types.ts'
-import type { Rebooted } from '../../src/engine/reboots/parts.ts'
+import type { RebootReport } from '../../src/engine/reboots/parts.ts'
 import { RebootWatch } from '../../src/engine/reboots/reboot-watch.ts'
 import { LAB_CERTIFICATE } from '../../src/lab/servers/certificate.ts'
 import { LAB_API_TOKEN, type Lab, startLab } from '../../src/lab/servers/index.ts'
@@ -39,7 +39,7 @@ async function start() {
       endpoints: hosts
         .filter(({ name }) => NODES.includes(name))
         .map(({ name, address, httpsPort }) => ({ url: `https://${address}:${httpsPort}`, node: name })),
-      auth: { kind: 'token', id: LAB_API_TOKEN.id, secret: new Disclosed(LAB_API_TOKEN.secret) },
+      auth: { kind: 'token', id: LAB_API_TOKEN.id, secret: new InMemorySecret(LAB_API_TOKEN.secret) },
       tls: { fingerprint: new X509Certificate(LAB_CERTIFICATE).fingerprint256 },
       pollMs: 15_000,
       timeoutMs: 60_000,
@@ -47,7 +47,7 @@ async function start() {
     { clock, random: () => 0.5 },
   )
   cleanup.push(() => watch.close())
-  const rebooted: Rebooted[] = []
+  const rebooted: RebootReport[] = []
   const said: string[] = []
   const events: Event[] = []
   const followed = new Set<string>()

@@ -1,5 +1,5 @@
 import type { Delivery, Incident } from '../../src/core/alert-catalog/types.ts'
-import type { AlertingStatus, ChannelStatus, LegResult } from '../../src/ports/alerting.ts'
+import type { AlertingStatus, ChannelStatus, ChannelTestResult } from '../../src/ports/alerting.ts'
 import { HOUR, MINUTE, NOON, SECOND } from './clock.ts'
 import { FakeAlerting } from './fake-alerting.ts'
 
@@ -59,14 +59,14 @@ const queue = (channel: string, over: Partial<ChannelStatus> = {}): ChannelStatu
   ...over,
 })
 
-export const LEGS: readonly LegResult[] = [
+export const LEGS: readonly ChannelTestResult[] = [
   { channel: 'phone', ok: true, proof: 'read-back', latencyMs: 812, sentence: 'It was seen in the channel.' },
   { channel: 'mail', ok: true, proof: 'accepted', latencyMs: 2140, sentence: 'The server took it.' },
   { channel: 'prometheus', ok: false, latencyMs: 90_000, sentence: 'It did not come back within 90 s.' },
 ]
 
 /** Returns an alerting status in which every component has data to report. */
-export function busy(over: Partial<AlertingStatus> = {}): AlertingStatus {
+export function busyAlertingStatus(over: Partial<AlertingStatus> = {}): AlertingStatus {
   return {
     channels: [
       queue('phone'),
@@ -115,9 +115,9 @@ export function busy(over: Partial<AlertingStatus> = {}): AlertingStatus {
 }
 
 /** Returns fake alerting with a dead host, an alert that it inhibits, an acknowledged alert, and dead letters. */
-export function troubled(): FakeAlerting {
+export function alertingWithProblems(): FakeAlerting {
   const alerting = new FakeAlerting()
-  alerting.known = busy()
+  alerting.known = busyAlertingStatus()
   alerting.legs = [...LEGS]
   alerting.incidents = [
     incident(11),

@@ -1,15 +1,15 @@
-import type { AlertUpdate, Delivery, Incident, Incoming, Silence } from '../../src/core/alert-catalog/types.ts'
+import type { AlertUpdate, Delivery, InboxItem, Incident, Silence } from '../../src/core/alert-catalog/types.ts'
 import type { DeliveryQuery, IncidentQuery } from '../../src/ports/alert-store.ts'
 import type {
   AlertAnswer,
   Alerting,
   AlertingStatus,
+  ChannelTestResult,
   DrillReport,
   HeartbeatIn,
-  HookGate,
   IncidentDetail,
-  LegResult,
   SilenceRequest,
+  WebhookAuth,
 } from '../../src/ports/alerting.ts'
 import type { CommitOutcome } from '../../src/ports/journal.ts'
 import type { KeyState } from '../../src/ports/relay-peer.ts'
@@ -17,7 +17,7 @@ import type { KeyState } from '../../src/ports/relay-peer.ts'
 const DONE: AlertAnswer = { ok: true, code: 'done', sentence: 'Done.' }
 
 /** A call that the fake recorded: the method name, followed by its arguments. */
-export type Asked = readonly [string, ...unknown[]]
+export type RecordedCall = readonly [string, ...unknown[]]
 
 /** A fake `Alerting` that returns the data a test gives it, and records the calls it receives. */
 export class FakeAlerting implements Alerting {
@@ -25,15 +25,15 @@ export class FakeAlerting implements Alerting {
   details: Record<number, Partial<IncidentDetail>> = {}
   outbox: Delivery[] = []
   silenced: Silence[] = []
-  legs: LegResult[] = []
+  legs: ChannelTestResult[] = []
   known: Partial<AlertingStatus> = {}
   answer: AlertAnswer = DONE
   commit: CommitOutcome = { ok: true }
   keys: Readonly<Record<string, KeyState>> = {}
   expected: readonly string[] = ['home']
-  readonly taken: Incoming[] = []
+  readonly taken: InboxItem[] = []
   readonly beats: (readonly [string, HeartbeatIn])[] = []
-  readonly asked: Asked[] = []
+  readonly asked: RecordedCall[] = []
   readonly counted: Record<string, Record<string, number>> = {}
 
   get alerts(): AlertUpdate[] {
@@ -100,7 +100,7 @@ export class FakeAlerting implements Alerting {
     return this.answer
   }
 
-  async test(channel: string | undefined): Promise<readonly LegResult[]> {
+  async test(channel: string | undefined): Promise<readonly ChannelTestResult[]> {
     this.asked.push(['test', channel])
     return this.legs
   }
@@ -111,7 +111,7 @@ export class FakeAlerting implements Alerting {
   }
 
   /** Resolves in a later turn of the event loop, as a real commit does. */
-  accept(incoming: readonly Incoming[]): Promise<CommitOutcome> {
+  accept(incoming: readonly InboxItem[]): Promise<CommitOutcome> {
     return new Promise((resolve) => {
       setImmediate(() => {
         if (this.commit.ok) this.taken.push(...incoming)
@@ -147,7 +147,7 @@ export const RELAY_TOKEN = 'shared-by-both-relays'
  * Returns a gate that accepts the test token as a bearer token, a basic password or a query parameter. The relay has
  * its own token.
  */
-export function fakeGate(over: Partial<HookGate> = {}): HookGate {
+export function fakeGate(over: Partial<WebhookAuth> = {}): WebhookAuth {
   const shows = (wanted: string) => (authorization: string | undefined, query?: string) =>
     authorization === `Bearer ${wanted}` ||
     authorization === `Basic ${Buffer.from(`am:${wanted}`).toString('base64')}` ||

@@ -6,7 +6,7 @@ import type {
   EndpointState,
   HistoryPoint,
   HistoryQuery,
-  TaskEnd,
+  TaskOutcome,
 } from '../../src/ports/cluster.ts'
 
 const REFUSED = { ok: false, code: 'not-supported', sentence: 'This test asks for nothing like it.' } as const
@@ -71,7 +71,7 @@ export class FakeCluster implements ClusterWatch {
     return REFUSED
   }
 
-  async act(): Promise<ApiOutcome<TaskEnd>> {
+  async act(): Promise<ApiOutcome<TaskOutcome>> {
     return REFUSED
   }
 

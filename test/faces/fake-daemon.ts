@@ -1,15 +1,15 @@
-import type { Finding } from '../../src/core/audit/types.ts'
+import type { AuditFinding } from '../../src/core/audit/types.ts'
 import { EVENT_CODES, type EventCode } from '../../src/core/codes.ts'
 import type { Event, Order, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
-import type { Proof } from '../../src/ports/alerting.ts'
+import type { ReportedHealth } from '../../src/ports/alerting.ts'
 import type { ClusterWatch } from '../../src/ports/cluster.ts'
 import type { Daemon, DaemonHealth, EventQuery, Explanation, ProbeStat, StoredEvent } from '../../src/ports/daemon.ts'
 import type { NodeWatchdogs } from '../../src/ports/node-watchdog.ts'
 import type { OrderAnswer } from '../../src/ports/updates.ts'
 import { ago, HOUR, NOON, SECOND } from './clock.ts'
 import { FakeAlerting } from './fake-alerting.ts'
-import { calm } from './situation.ts'
+import { healthySiteState } from './situation.ts'
 
 /** A fake `Daemon` that returns the state a test gives it, and records the orders it receives. */
 export class FakeDaemon implements Daemon {
@@ -23,8 +23,8 @@ export class FakeDaemon implements Daemon {
   alerting: FakeAlerting | undefined = new FakeAlerting()
   watched: readonly ClusterWatch[] = []
   watchdogs: NodeWatchdogs | undefined
-  found: readonly Finding[] = []
-  proved: Proof = { well: true, reasons: [] }
+  found: readonly AuditFinding[] = []
+  proved: ReportedHealth = { well: true, reasons: [] }
   readonly orders: Order[] = []
   readonly history: StoredEvent[] = []
   readonly #listeners = new Set<(event: Event) => void>()
@@ -35,7 +35,7 @@ export class FakeDaemon implements Daemon {
   storeWorks = true
   clock: At = NOON
 
-  constructor(state: State = calm()) {
+  constructor(state: State = healthySiteState()) {
     this.current = state
   }
 
@@ -91,7 +91,7 @@ export class FakeDaemon implements Daemon {
     }
   }
 
-  proof(): Proof {
+  proof(): ReportedHealth {
     return this.proved
   }
 
@@ -99,7 +99,7 @@ export class FakeDaemon implements Daemon {
     return this.watched
   }
 
-  async audit(): Promise<readonly Finding[]> {
+  async audit(): Promise<readonly AuditFinding[]> {
     return this.found
   }
 

@@ -7,13 +7,13 @@ import { homeLabWithCluster } from '../../src/lab/world/index.ts'
 import type { ClusterWatch } from '../../src/ports/cluster.ts'
 import { watchCluster } from '../../src/proxmox/watch.ts'
 import { FakeDaemon } from './fake-daemon.ts'
-import { type Serving, serving, until } from './serving.ts'
+import { startTestServer, type TestServer, until } from './serving.ts'
 
 const SECTIONS = ['status', 'resources', 'ha', 'tasks', 'node', 'storage', 'votes', 'qdevice', 'guests'] as const
 
 let lab: Lab
 let watch: ClusterWatch
-let served: Serving
+let served: TestServer
 
 /** The real client polls the lab's API over TLS, and the tests check what the HTTP API then serves. */
 beforeAll(async () => {
@@ -33,7 +33,7 @@ beforeAll(async () => {
       return clock.now()
     }
   }
-  served = await serving(new LabDaemon())
+  served = await startTestServer(new LabDaemon())
   served.daemon.watched = [watch]
   await until(() => {
     const views = Object.values(watch.views().views)

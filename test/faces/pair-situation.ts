@@ -1,11 +1,11 @@
 import { failure } from '../../src/core/result.ts'
 import { type At, later } from '../../src/core/time.ts'
-import type { InstanceStatus, PairFace, PairStatus } from '../../src/ports/pair.ts'
+import type { InstanceStatus, PairControl, PairStatus } from '../../src/ports/pair.ts'
 
 const REFUSAL = 'wd2 does not lead. Ask wd1.'
 
 /** Returns the pair status of wd2, which follows wd1 while wd3 is not responding. */
-export function following(now: At, more: Partial<PairStatus> = {}): PairFace {
+export function followerPair(now: At, more: Partial<PairStatus> = {}): PairControl {
   const sightings = { pve1: { verdict: 'up', answerMs: 0.4, loss: 0.05 } } as const
   const usual = { version: '1.0.0', problems: [], differences: [], heardAt: now, sightings }
   const instances: InstanceStatus[] = [

@@ -8,7 +8,7 @@ import { runChild } from '../../src/process/run-child.ts'
 import { missingPeers, peer } from '../peers/find-peer.ts'
 import { healthyViews } from './cluster-situation.ts'
 import { FakeCluster } from './fake-cluster.ts'
-import { serving } from './serving.ts'
+import { startTestServer } from './serving.ts'
 
 const PAGE = readFileSync(new URL('../../docs/prometheus-setup.md', import.meta.url), 'utf8')
 const blocks = [...PAGE.matchAll(/```(?:yaml|promql)\n([\s\S]*?)```/g)].map((match) => match[1] ?? '')
@@ -21,7 +21,7 @@ describe('docs/prometheus-setup.md', () => {
   })
 
   it('the Prometheus guide mentions only metrics that exist', async () => {
-    const served = await serving()
+    const served = await startTestServer()
     served.daemon.watched = [new FakeCluster(healthyViews())]
     const pve = await (await fetch(`${served.url}/pve`)).text()
     await served.close()

@@ -6,7 +6,7 @@ import { missingPeers, peer } from '../peers/find-peer.ts'
  * Defines tests that lint a file of alert rules and run its unit tests with a real promtool. `what` names the rules in
  * the skip message.
  */
-export function judgedByPromtool(what: string, rules: string, ruleTests: string): void {
+export function testRulesWithPromtool(what: string, rules: string, ruleTests: string): void {
   const missing = missingPeers('promtool')
   if (missing !== undefined) console.warn(`skipped: promtool check and test ${what}, because ${missing}`)
 

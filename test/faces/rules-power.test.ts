@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { POWER_ALERTS } from '../../src/core/alert-catalog/table.ts'
 import { METRICS } from '../../src/http/metrics/table.ts'
-import { judgedByPromtool } from './promtool-rules.ts'
+import { testRulesWithPromtool } from './promtool-rules.ts'
 
 const path = (relative: string) => new URL(relative, import.meta.url).pathname
 const RULES = path('../../deploy/prometheus/rules-power.yml')
@@ -44,4 +44,4 @@ describe('alert rules about power', () => {
   })
 })
 
-judgedByPromtool('rules about power', RULES, RULE_TESTS)
+testRulesWithPromtool('rules about power', RULES, RULE_TESTS)

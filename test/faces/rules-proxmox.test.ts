@@ -4,7 +4,7 @@ import { parse } from 'yaml'
 import { CLUSTER_ALERTS } from '../../src/core/alert-catalog/cluster-table.ts'
 import { SILENCED } from '../../src/core/cluster/guest-duty.ts'
 import { METRICS } from '../../src/http/metrics/table.ts'
-import { judgedByPromtool } from './promtool-rules.ts'
+import { testRulesWithPromtool } from './promtool-rules.ts'
 
 const path = (relative: string) => new URL(relative, import.meta.url).pathname
 const RULES = path('../../deploy/prometheus/rules-proxmox.yml')
@@ -66,4 +66,4 @@ describe('the runbook', () => {
   })
 })
 
-judgedByPromtool('rules about clusters', RULES, RULE_TESTS)
+testRulesWithPromtool('rules about clusters', RULES, RULE_TESTS)

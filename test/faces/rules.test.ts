@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { METRICS } from '../../src/http/metrics/table.ts'
-import { judgedByPromtool } from './promtool-rules.ts'
+import { testRulesWithPromtool } from './promtool-rules.ts'
 
 const RULES = new URL('../../deploy/prometheus/rules.yml', import.meta.url).pathname
 const RULE_TESTS = new URL('../../deploy/prometheus/rules.test.yml', import.meta.url).pathname
@@ -53,4 +53,4 @@ describe('alert rules', () => {
   })
 })
 
-judgedByPromtool('rules', RULES, RULE_TESTS)
+testRulesWithPromtool('rules', RULES, RULE_TESTS)

@@ -7,12 +7,12 @@ import { SystemClock } from '../../src/app/system-clock.ts'
 import type { Configuration } from '../../src/config/configuration.ts'
 import { type Http, SOCKET_NAME, serveHttp } from '../../src/http/serve.ts'
 import type { Access } from '../../src/ports/access.ts'
-import type { HookGate } from '../../src/ports/alerting.ts'
+import type { WebhookAuth } from '../../src/ports/alerting.ts'
 import { FakeDaemon } from './fake-daemon.ts'
 
 type Settings = Partial<Configuration['http']>
 
-export type Serving = {
+export type TestServer = {
   readonly daemon: FakeDaemon
   readonly http: Http
   readonly access: Access
@@ -29,11 +29,11 @@ export type Serving = {
 }
 
 /** Serves the API on a real port and a real Unix socket, backed by a fake daemon. */
-export async function serving(
+export async function startTestServer(
   daemon = new FakeDaemon(),
-  hooks?: () => HookGate,
+  hooks?: () => WebhookAuth,
   initial: Settings = {},
-): Promise<Serving> {
+): Promise<TestServer> {
   const directory = mkdtempSync(join(tmpdir(), 'watchdog-faces-'))
   const socketPath = join(directory, SOCKET_NAME)
   const faults: unknown[] = []

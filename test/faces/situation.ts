@@ -108,7 +108,7 @@ export function stripNow(over: Partial<DeviceNow> = {}): DeviceNow {
 }
 
 /** Returns a state in which all hosts are up and no power operation is running. */
-export function calm(over: Partial<State> = {}): State {
+export function healthySiteState(over: Partial<State> = {}): State {
   const state = initialState(EMPTY_SNAPSHOT, POLICY, ago(50 * HOUR))
   return {
     ...state,
@@ -131,8 +131,8 @@ export function calm(over: Partial<State> = {}): State {
 }
 
 /** Returns a state in which pve2 is down and its outlet stays off for a few more minutes. */
-export function cycling(): State {
-  const state = calm()
+export function powerCyclingState(): State {
+  const state = healthySiteState()
   const readings = { ...stripNow().readings, '1': { state: 'off', watts: 0, alias: 'Plug 2', at: ago(5 * SECOND) } }
   const offAt = ago(3 * MINUTE)
   return {

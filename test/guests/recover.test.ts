@@ -6,7 +6,7 @@ import type { PowerRequest } from '../../src/core/state/features/power.ts'
 import type { State } from '../../src/core/state/types.ts'
 import { addTask } from '../../src/lab/world/cluster/tasks.ts'
 import { NOON } from '../faces/clock.ts'
-import { calm } from '../faces/situation.ts'
+import { healthySiteState } from '../faces/situation.ts'
 import { type GuestSite, openGuestSite, RECOVERY, type SiteSpec, WEB } from './site.ts'
 
 const DB = 'qemu/101'
@@ -300,7 +300,7 @@ test('a leader that etcd does not confirm sends no reset', async () => {
 })
 
 test('no guest is reset during a power failure, or if it is recovered as a host', () => {
-  const state = calm()
+  const state = healthySiteState()
   const policy = { ...state.policy, ups: { units: [] } }
   const failing = { ...state, policy, powerOutages: { 1: { phase: 'returning', dryRun: false } } } as unknown as State
   expect(siteHold(state, { host: 'pve1' }, NOON)).toBeUndefined()
@@ -310,12 +310,12 @@ test('no guest is reset during a power failure, or if it is recovered as a host'
 
 test.for(['pve1', 'web'])('a pause of %s holds back a guest that is itself a host', (target) => {
   const request = { id: 'r', target, purpose: 'operator', goal: 'hands-off', blocks: ['recovery'] }
-  const state = calm({ claims: { r: request as unknown as PowerRequest } })
+  const state = healthySiteState({ claims: { r: request as unknown as PowerRequest } })
   expect(siteHold(state, { host: 'pve1', guestHost: 'web' }, NOON)?.code).toBe('paused')
 })
 
 test('no guest is reset from the first second on battery, or in a forced dry run', () => {
-  const state = calm()
+  const state = healthySiteState()
   const policy = { ...state.policy, ups: { units: [{ name: 'rack' }] } }
   const upsUnits = { rack: { supply: 'battery', heardAt: NOON } }
   expect(siteHold({ ...state, policy, upsUnits } as unknown as State, { host: 'pve1' }, NOON)?.code).toBe(

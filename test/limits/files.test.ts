@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
-import { briefly, readApart } from '../../src/app/configuration/read-apart.ts'
+import { readInChildProcess, summarizeProblems } from '../../src/app/configuration/read-apart.ts'
 import { rawLines } from '../../src/cli/journal/raw-lines.ts'
 import { formatProblems, type Problem } from '../../src/config/problem.ts'
 import { run } from '../faces/command-line.ts'
@@ -57,8 +57,8 @@ test('an event lists 8 of 60 problems and a check lists 50, and both count the r
   const keys = Array.from({ length: 60 }, (_, index) => `unknown${index}: 1\n`)
   writeFileSync(file, `hosts: [{ name: nas, address: 127.0.0.1 }]\n${keys.join('')}`)
   const problems = problemsOfFile()
-  expect(briefly(problems).match(/is not a known key/g)).toHaveLength(8)
-  expect(briefly(problems)).toContain('And 52 more')
+  expect(summarizeProblems(problems).match(/is not a known key/g)).toHaveLength(8)
+  expect(summarizeProblems(problems)).toContain('And 52 more')
   expect(formatProblems(problems).split('\n').slice(50)).toEqual(['... and 10 more problems'])
 })
 
@@ -77,7 +77,7 @@ test('a pipe that stays empty is refused after 30 s', () => {
 test('a reload that is still reading after 5 min is refused', async () => {
   execFileSync('mkfifo', [file])
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
-  const reading = readApart(file, {}, never)
+  const reading = readInChildProcess(file, {}, never)
   vi.advanceTimersByTime(300_000)
   expect(await reading).toEqual({ ok: false, sentence: 'reading it took longer than 5 min and was aborted.' })
 })
@@ -91,7 +91,7 @@ test('a reload reads with a heap of 1 GiB, and is refused if that process dies',
     writeFileSync(${JSON.stringify(noted)}, String(getHeapStatistics().heap_size_limit))
     process.kill(process.pid, 'SIGKILL')`)
   const sentence = expect.stringContaining('more than 1024 MiB of memory')
-  expect(await readApart(file, { NODE_OPTIONS }, never)).toEqual({ ok: false, sentence })
+  expect(await readInChildProcess(file, { NODE_OPTIONS }, never)).toEqual({ ok: false, sentence })
   // The limit includes the space for young objects.
   expect(Number(readFileSync(noted, 'utf8')) / MEBIBYTE).toBe(1_024 + 96)
 })

@@ -2,22 +2,22 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Server } from 'node:http'
 import type { Socket } from 'node:net'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { spared } from '../../src/http/metrics/spared.ts'
+import { cacheSlowRender } from '../../src/http/metrics/spared.ts'
 import { NOON } from '../faces/clock.ts'
 import { healthyViews } from '../faces/cluster-situation.ts'
 import { FakeAlerting, fakeGate, HOOK_TOKEN } from '../faces/fake-alerting.ts'
 import { FakeCluster } from '../faces/fake-cluster.ts'
 import { FakeDaemon } from '../faces/fake-daemon.ts'
 import { RawConnection } from '../faces/raw-http.ts'
-import { call, type Serving, serving, until } from '../faces/serving.ts'
+import { call, startTestServer, type TestServer, until } from '../faces/serving.ts'
 
-let served: Serving
+let served: TestServer
 let alerting: FakeAlerting
 beforeEach(async () => {
   alerting = new FakeAlerting()
   const daemon = new FakeDaemon()
   daemon.alerting = alerting
-  served = await serving(daemon, () => fakeGate())
+  served = await startTestServer(daemon, () => fakeGate())
 })
 afterEach(() => served.close())
 
@@ -99,7 +99,7 @@ test('a cached scrape is never served after 5 s, however long it took', () => {
     nowMs += 10_000
     return `made at ${nowMs}`
   }
-  const scrape = spared(make, () => nowMs)
+  const scrape = cacheSlowRender(make, () => nowMs)
   const first = scrape()
   nowMs += 4_999
   expect(scrape()).toBe(first)

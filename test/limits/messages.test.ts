@@ -2,15 +2,15 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { Disclosed } from '../../src/config/secret.ts'
+import { InMemorySecret } from '../../src/config/secret.ts'
 import { AlertPath } from '../../src/engine/alerting/alert-path.ts'
 import { FakeChannel } from '../../src/engine/testing/alert-channel.ts'
 import { alertPolicy } from '../../src/engine/testing/alert-samples.ts'
 import { ManualClock } from '../../src/engine/testing/manual-clock.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
-import { GotifyManners } from '../../src/lab/servers/channels/gotify.ts'
-import { NtfyManners } from '../../src/lab/servers/channels/ntfy.ts'
-import { PushoverManners } from '../../src/lab/servers/channels/pushover.ts'
+import { GotifyEmulator } from '../../src/lab/servers/channels/gotify.ts'
+import { NtfyEmulator } from '../../src/lab/servers/channels/ntfy.ts'
+import { PushoverEmulator } from '../../src/lab/servers/channels/pushover.ts'
 import { parseHtml } from '../../src/lab/servers/channels/telegram-html.ts'
 import { alertmanagerDriver } from '../../src/notify/alertmanager/driver.ts'
 import { commandChannelDriver } from '../../src/notify/command/driver.ts'
@@ -23,7 +23,14 @@ import * as slack from '../../src/notify/slack/layout.ts'
 import * as telegram from '../../src/notify/telegram/layout.ts'
 import { never } from '../../src/notify/testing/faults.ts'
 import { sampleAlert, sampleMessage } from '../../src/notify/testing/sample-message.ts'
-import { alertsInMemory, delivery, eventOn, incident, notification, within } from '../../src/store/alerts/samples.ts'
+import {
+  alertsInMemory,
+  delivery,
+  eventOn,
+  incident,
+  notification,
+  transactOrThrow,
+} from '../../src/store/alerts/samples.ts'
 import { parseMail } from '../peers/mail.ts'
 import { MailServer } from '../peers/smtp.ts'
 import { selfSigned } from '../sockets/certificate.ts'
@@ -38,7 +45,7 @@ const RICH = { message: LONG, plain: false }
 const PLAIN = { message: LONG, plain: true }
 
 const SECRET = 'x'.repeat(30)
-const token = new Disclosed(SECRET)
+const token = new InMemorySecret(SECRET)
 const timeout = 120_000
 const sum = (numbers: readonly number[]) => numbers.reduce((total, each) => total + each, 0)
 
@@ -80,7 +87,7 @@ test('a full message is split for Slack', () => {
 })
 
 test('a full message is split for ntfy', async () => {
-  const manners = new NtfyManners({ burst: Number.POSITIVE_INFINITY })
+  const manners = new NtfyEmulator({ burst: Number.POSITIVE_INFINITY })
   const notifier = await ntfyDriver.create('ntfy', { server: await urlOf(manners), topic: token, timeout })
   expect(await notifier.send(RICH, never)).toMatchObject({ ok: true })
   const texts = manners.messages.map(({ message }) => message)
@@ -88,7 +95,7 @@ test('a full message is split for ntfy', async () => {
 })
 
 test('a full message is split for Pushover', async () => {
-  const manners = new PushoverManners({ token: SECRET, user: SECRET })
+  const manners = new PushoverEmulator({ token: SECRET, user: SECRET })
   const repeating = { untilAcknowledged: 'emergency', repeatEvery: 60_000, repeatFor: 3_600_000 } as const
   const settings = { ...repeating, apiUrl: await urlOf(manners), token, user: token, timeout }
   const notifier = await pushoverDriver.create('pushover', settings)
@@ -98,7 +105,7 @@ test('a full message is split for Pushover', async () => {
 })
 
 test('a full message is split for Gotify', async () => {
-  const manners = new GotifyManners({ appToken: SECRET })
+  const manners = new GotifyEmulator({ appToken: SECRET })
   const notifier = await gotifyDriver.create('gotify', { server: await urlOf(manners), token, timeout })
   expect(await notifier.send(RICH, never)).toMatchObject({ ok: true })
   const texts = manners.messages.map(({ message }) => message)
@@ -151,7 +158,7 @@ test('a command gets 32 KiB of text in its environment, and everything on standa
 
 test('a replay takes 10,000 dead letters and says so, and the next takes the rest', () => {
   const { alerts: store } = alertsInMemory()
-  within(store, (rows) => {
+  transactOrThrow(store, (rows) => {
     const about = rows.insertIncident(incident('down')).id
     for (let count = 0; count < 10_001; count += 1) {
       const { id } = rows.insertNotification(notification(), [])

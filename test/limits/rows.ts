@@ -65,7 +65,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'wait during a stop for messages being sent': {
-    constants: ['src/engine/alerting/delivery/workers.ts STOP_PATIENCE_MS'],
+    constants: ['src/engine/alerting/delivery/workers.ts STOP_TIMEOUT_MS'],
     tests: [
       'src/engine/alerting/delivery/stopping.test.ts > stopping waits only a few seconds for an unresponsive service and logs its name',
       'src/engine/alerting/delivery/stopping.test.ts > stopping abandons a message after the timeout, and the next process sends it',
@@ -192,7 +192,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'wrong passwords without a wait': {
-    constants: ['src/accounts/throttle.ts FREE_FAILURES'],
+    constants: ['src/accounts/throttle.ts FAILURES_BEFORE_DELAY'],
     tests: [
       'src/accounts/throttle.test.ts > after five failures the login delay doubles up to a minute, applies to the right password too, and eventually resets',
     ],
@@ -289,11 +289,11 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/limits/messages.test.ts > a full message is split for Telegram'],
   },
   Discord: {
-    constants: ['src/notify/discord/layout.ts MAX_EMBEDS', 'src/notify/discord/layout.ts MAX_IN_EMBEDS'],
+    constants: ['src/notify/discord/layout.ts MAX_EMBEDS', 'src/notify/discord/layout.ts MAX_TOTAL_EMBED_LENGTH'],
     tests: ['test/limits/messages.test.ts > a full message is split for Discord'],
   },
   Slack: {
-    constants: ['src/notify/slack/layout.ts MAX_ALERTS', 'src/notify/slack/layout.ts MAX_IN_BLOCKS'],
+    constants: ['src/notify/slack/layout.ts MAX_ALERTS', 'src/notify/slack/layout.ts MAX_TOTAL_BLOCK_LENGTH'],
     tests: ['test/limits/messages.test.ts > a full message is split for Slack'],
   },
   ntfy: {
@@ -329,7 +329,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'reasons in an outgoing heartbeat': {
     constants: [
-      'src/heartbeats/healthchecks.ts USUAL_BODY_LIMIT',
+      'src/heartbeats/healthchecks.ts DEFAULT_BODY_LIMIT',
       'src/heartbeats/uptime-kuma.ts MAX_MESSAGE_BYTES',
       'src/heartbeats/dead-mans-snitch.ts MAX_MESSAGE_BYTES',
     ],
@@ -376,11 +376,11 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
   },
   'routes, receivers and inhibitions': {
-    constants: ['src/config/schema/alerts.ts MAX'],
+    constants: ['src/config/schema/alerts.ts MAX_ENTRIES'],
     tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
   },
   'Proxmox clusters, UPSes, entries of `ups.hosts`': {
-    constants: ['src/config/schema/proxmox.ts MAX', 'src/config/schema/ups.ts MAX'],
+    constants: ['src/config/schema/proxmox.ts MAX_ENTRIES', 'src/config/schema/ups.ts MAX_ENTRIES'],
     tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
   },
   'power supplies and probes of a host': {
@@ -408,11 +408,11 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/power-devices/setup.test.ts > a list of entities of more than 32 MiB is refused'],
   },
   'expected heartbeats': {
-    constants: ['src/config/schema/heartbeats.ts MAX'],
+    constants: ['src/config/schema/heartbeats.ts MAX_ENTRIES'],
     tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
   },
   'hosts pinged without `fping`': {
-    constants: ['src/probes/echo/ping.ts MAX_BY_PING'],
+    constants: ['src/probes/echo/ping.ts MAX_PING_TARGETS'],
     tests: ['src/probes/icmp.test.ts > ping is not used as a fallback for many targets'],
   },
   'a response from Proxmox': {
@@ -445,7 +445,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'a response from etcd': {
-    constants: ['src/etcd/gateway.ts MAX_ANSWER_BYTES'],
+    constants: ['src/etcd/gateway.ts MAX_RESPONSE_BYTES'],
     tests: ['test/peers/etcd.test.ts > %s is not mistaken for an empty etcd'],
   },
   '`apt-get update` on a host before its update': {
@@ -465,7 +465,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'guest agents visited in one poll': {
-    constants: ['src/engine/guests/monitor.ts MAX_VISITS'],
+    constants: ['src/engine/guests/monitor.ts MAX_AGENT_CHECKS'],
     tests: [
       'test/guests/cost.test.ts > with 500 guests a poll queries 8 agents on each node, and a hung VM does not wait for its turn',
     ],

@@ -9,7 +9,7 @@ import type { Policy } from '../../src/core/state/policy.ts'
 import type { DeviceNow, Event, HostNow, HostRecord, Input, RoundNow, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { BOOT, NOON } from '../faces/clock.ts'
-import { calm } from '../faces/situation.ts'
+import { healthySiteState } from '../faces/situation.ts'
 
 const WAKE: Input = { kind: 'wake' }
 
@@ -20,7 +20,7 @@ export class Rig {
   /** The delay in milliseconds after which the last decision asked to be woken. */
   wakeInMs: number | undefined
 
-  constructor(state: State = calm()) {
+  constructor(state: State = healthySiteState()) {
     this.state = state
   }
 

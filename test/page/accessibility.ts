@@ -5,7 +5,7 @@ import type { Page } from 'playwright-core'
  * Returns the accessibility problems of a page, including horizontal overflow. It runs all default axe-core rules in
  * the light theme, and the contrast rule in the dark theme.
  */
-export async function barriersOn(page: Page): Promise<string[]> {
+export async function accessibilityProblems(page: Page): Promise<string[]> {
   if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(axe.source)
   const barriers: string[] = []
   for (const [colorScheme, rules] of [

@@ -1,7 +1,7 @@
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { homeLab } from '../../src/lab/world/index.ts'
-import { barriersOn } from './accessibility.ts'
+import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
 import { ReverseProxy } from './reverse-proxy.ts'
 import { act, button, card, confirm, dialog, headline, link, row, shows, textOf, topBar, useSite } from './visits.ts'
@@ -51,7 +51,7 @@ test('labels, alert texts and reasons full of markup stay text, and a long word 
   await link(card(page, 'Firing alerts'), MARKUP).tap()
   await shows(card(page, 'Labels'), MARKUP)
   expect(await madeOfMarkup.count()).toBe(0)
-  expect(await barriersOn(page)).toEqual([])
+  expect(await accessibilityProblems(page)).toEqual([])
   await site().fire({ ...alert, status: 'resolved' })
 })
 
@@ -75,7 +75,7 @@ test('a restart of the watchdog is shown, and the page reconnects without losing
   try {
     await shows(topBar(page), /Connection lost.*What you see is \d.* old/)
     await shows(headline(page), /^Last known/)
-    expect(await barriersOn(page)).toEqual([])
+    expect(await accessibilityProblems(page)).toEqual([])
   } finally {
     await site().start()
   }

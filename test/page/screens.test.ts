@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
-import { barriersOn } from './accessibility.ts'
+import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
 import { button, card, dialog, link, shows, topBar, useSite } from './visits.ts'
 
@@ -19,7 +19,7 @@ test('every screen has a heading, fits 320 px and passes axe-core in both themes
   const page = await visit('', { ...SCREENS.narrow, as: 'admin' })
   const check = async (says: RegExp) => {
     await shows(main(page), says)
-    expect.soft(await barriersOn(page), page.url()).toEqual([])
+    expect.soft(await accessibilityProblems(page), page.url()).toEqual([])
   }
   await check(/Pool tank is degraded critical · for \d.*Acknowledge Silence/)
   await link(page, 'Pool tank is degraded').tap()
@@ -38,7 +38,7 @@ test('every screen has a heading, fits 320 px and passes axe-core in both themes
   await check(/pve2 has been up.*The other nodes still see pve2.*Why it last rebooted/)
   await button(page, 'Power-cycle').tap()
   await shows(dialog(page), 'strip/1')
-  expect(await barriersOn(page)).toEqual([])
+  expect(await accessibilityProblems(page)).toEqual([])
   await button(page, 'Cancel').tap()
   await button(page, 'Log out').tap()
   await link(page, 'Log in').tap()
@@ -81,7 +81,7 @@ test('a wall display is larger, and offers no actions even to an operator', asyn
   await shows(page.getByRole('contentinfo'), 'admin')
   expect(await fontPx()).toBeGreaterThan(usualPx)
   expect(await main(page).getByRole('button').count()).toBe(0)
-  expect(await barriersOn(page)).toEqual([])
+  expect(await accessibilityProblems(page)).toEqual([])
 })
 
 test('the page follows the theme of the device, and nothing moves where motion is reduced', async () => {

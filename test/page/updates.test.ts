@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { addUser } from '../../src/app/access/manage.ts'
-import { serving } from '../faces/serving.ts'
+import { startTestServer } from '../faces/serving.ts'
 import { UpdatingDaemon } from '../faces/updating-daemon.ts'
 import { missingPeers } from '../peers/find-peer.ts'
-import { barriersOn } from './accessibility.ts'
+import { accessibilityProblems } from './accessibility.ts'
 import { launchBrowser, openTab } from './browser.ts'
 import { PASSWORD } from './page-site.ts'
 import { act, button, card, confirm, dialog, logIn, shows } from './visits.ts'
@@ -15,7 +15,7 @@ test('an update is planned, started, followed, paused, resumed and aborted on th
   const missing = missingPeers('chromium')
   skip(missing !== undefined, missing)
   const daemon = new UpdatingDaemon()
-  const served = await serving(daemon)
+  const served = await startTestServer(daemon)
   onTestFinished(() => served.close())
   await addUser(served.directory, { name: 'admin', role: 'operator', password: PASSWORD })
   const browser = await launchBrowser()
@@ -32,7 +32,7 @@ test('an update is planned, started, followed, paused, resumed and aborted on th
   expect(await act(updates, 'Start update', 'update')).toContain('has started')
   expect(daemon.night.installs('pve2').run.by).toContain('admin')
   await shows(updates, /1 of 3 hosts done, about .* left.*pve1 updated.*pve2 upgrading for .*pve3 pending/i)
-  expect(await barriersOn(page)).toEqual([])
+  expect(await accessibilityProblems(page)).toEqual([])
 
   await act(updates, 'Pause update')
   await shows(updates, /paused.*Not undone yet/i)

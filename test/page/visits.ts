@@ -71,10 +71,11 @@ export async function textOf(part: Locator): Promise<string> {
   return (await part.allInnerTexts()).join(' ').replace(/\s+/g, ' ')
 }
 
-export const shows = (part: Locator, text: string | RegExp) => expect.poll(() => textOf(part), LOOKS).toMatch(text)
+export const shows = (part: Locator, text: string | RegExp) =>
+  expect.poll(() => textOf(part), POLL_OPTIONS).toMatch(text)
 
 /** The interval is long because each poll forces a layout, and the browser shares the machine with the lab. */
-const LOOKS = { interval: 150, timeout: PAGE_PATIENCE_MS }
+const POLL_OPTIONS = { interval: 150, timeout: PAGE_PATIENCE_MS }
 
 export async function logIn(part: Part, name: string, password = PASSWORD): Promise<void> {
   await part.getByLabel('Name', { exact: true }).fill(name)

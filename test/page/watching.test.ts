@@ -1,6 +1,6 @@
 // These tests share one lab and run in order. The power failure comes last, because it shuts the nodes down.
 import { expect, test } from 'vitest'
-import { barriersOn } from './accessibility.ts'
+import { accessibilityProblems } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
 import { act, button, card, HEALTHY, headline, link, row, shows, topBar, useSite } from './visits.ts'
 
@@ -92,7 +92,7 @@ test('a power failure counts down to each stage, and notification failures are s
 
   await shows(undelivered, 'discord')
   expect((await undelivered.boundingBox())?.y).toBe(0)
-  expect(await barriersOn(page)).toEqual([])
+  expect(await accessibilityProblems(page)).toEqual([])
 
   await link(banner, 'See the plan').tap()
   await shows(card(page, 'So far'), /Stage secondaries:? (?!not started)/)

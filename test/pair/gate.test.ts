@@ -4,12 +4,12 @@ import { refusalsFor } from '../../src/core/guards/evaluate.ts'
 import { decidePaired } from '../../src/core/pair/decide.ts'
 import { decodeRow, encodeRow } from '../../src/core/pair/pair-time.ts'
 import { liveRun } from '../../src/core/queries/live-update.ts'
-import type { Sightings } from '../../src/core/state/features/pair.ts'
+import type { SharedVerdicts } from '../../src/core/state/features/pair.ts'
 import type { UpdateRun } from '../../src/core/state/features/updates.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import type { Effect } from '../../src/core/state/types.ts'
 import { stepUpdates } from '../../src/core/updates/step.ts'
-import { unitOf } from '../../src/core/updates/steps/upgrade.ts'
+import { upgradeUnitName } from '../../src/core/updates/steps/upgrade.ts'
 import { DeviceQueues } from '../../src/engine/device-queues.ts'
 import { Engine } from '../../src/engine/engine.ts'
 import { AlertBench } from '../../src/engine/testing/alert-bench.ts'
@@ -19,12 +19,12 @@ import { FakeBreadcrumbs, FakeJournal, FakeProbing, POLICY } from '../../src/eng
 import { ManualClock } from '../../src/engine/testing/manual-clock.ts'
 import { runnerOn } from '../../src/engine/testing/runner.ts'
 import { UpdateLoop } from '../../src/engine/updates/update-loop.ts'
-import { type Permit, TERM_OVER } from '../../src/ports/pair.ts'
+import { NO_LONGER_LEADER, type Permit } from '../../src/ports/pair.ts'
 import { UpdatingDaemon } from '../faces/updating-daemon.ts'
 
 // This file covers every way to act except through a power device, which test/sim/pair covers.
 
-const FOLLOWER = { refusal: () => TERM_OVER.sentence, permit: async () => TERM_OVER }
+const FOLLOWER = { refusal: () => NO_LONGER_LEADER.sentence, permit: async () => NO_LONGER_LEADER }
 const updating = () => new UpdatingDaemon().night.order('run').sim.state
 
 test.each([
@@ -61,7 +61,7 @@ test.each([
       stop: vi.fn(),
     },
   })
-  for (const permit of [TERM_OVER, { ok: true } as const]) {
+  for (const permit of [NO_LONGER_LEADER, { ok: true } as const]) {
     engine.feed({ kind: 'wake' })
     await clock.settle()
     expect(run).not.toHaveBeenCalled()
@@ -75,7 +75,7 @@ test('a follower asks neither Proxmox nor a node to act', async () => {
   const client = { cluster: 'main', reaches: () => true, act: vi.fn() }
   const clients = () => [client as never]
   const runner = runnerOn({ clock: new ManualClock(), gate: FOLLOWER, watches: clients, shells: clients })
-  const refused = { outcome: 'failed', code: 'not-leader', sentence: TERM_OVER.sentence }
+  const refused = { outcome: 'failed', code: 'not-leader', sentence: NO_LONGER_LEADER.sentence }
   const start = { do: 'start-guest', guest: 'qemu/100', node: 'pve1' } as const
   expect(await runner.perform({ purpose: 'missed-start', cluster: 'main', work: start })).toEqual(refused)
   const stop = { do: 'on-node', node: 'pve1', act: 'stop-mux' } as const
@@ -103,7 +103,7 @@ test.each([
   loop.start()
   await clock.pass(10_000)
   await loop.close()
-  expect(feed.mock.calls.some(([{ kind }]) => kind === 'update-sight')).toBe(looks)
+  expect(feed.mock.calls.some(([{ kind }]) => kind === 'update-observation')).toBe(looks)
 })
 
 test('a follower refuses an order about updates, and changes nothing', () => {
@@ -120,7 +120,7 @@ test('a successor with another clock follows the upgrade that runs, under the sa
   const text = encodeRow(run, { pairMs: 0, at: run.startedAt, isGuess: false }, run.startedAt)
   const inherited = decodeRow(text, { pairMs: 0, at: there, isGuess: false }, there) as UpdateRun
   expect(inherited.startedAt).toEqual(there)
-  expect(unitOf(inherited, 1)).toBe(unitOf(run, 1))
+  expect(upgradeUnitName(inherited, 1)).toBe(upgradeUnitName(run, 1))
 })
 
 test('a follower checks no images', async () => {
@@ -156,7 +156,7 @@ test.each([
   'a power cut for %s of a host that the other instance sees as %o is held by %o',
   (purpose, seen, guards) => {
     const now = new ManualClock().now()
-    const wd2: Sightings = seen === undefined ? {} : { pve1: { ...seen, loss: 0 } }
+    const wd2: SharedVerdicts = seen === undefined ? {} : { pve1: { ...seen, loss: 0 } }
     const pair = {
       role: 'leader',
       policy: { witnesses: 1, aloneForMs: 1, whenAlone: 'act' },

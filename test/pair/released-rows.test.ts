@@ -7,7 +7,7 @@ import { adoptRows, sharedRows } from '../../src/core/pair/rows.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import { elapsedMs } from '../../src/core/time.ts'
 import { POLICY } from '../../src/engine/testing/fakes.ts'
-import { troubleWith } from '../../src/store/rows.ts'
+import { rowValidationError } from '../../src/store/rows.ts'
 
 const FIXTURE = new URL('../fixtures/state/schema-3-3772619/etcd-disarmed.json', import.meta.url)
 const { [HEAD]: head, ...released } = JSON.parse(readFileSync(FIXTURE, 'utf8'))
@@ -19,7 +19,7 @@ function follower() {
   const empty = initialState(EMPTY_SNAPSHOT, POLICY, NOW)
   const entries = new Map(Object.entries(released).map(([path, row]) => [path, JSON.stringify(row)]))
   const decode = (text: string) => decodeRow(text, ANCHOR, NOW)
-  const { changes, unreadable } = adoptRows(empty, entries, new Map(), decode, troubleWith)
+  const { changes, unreadable } = adoptRows(empty, entries, new Map(), decode, rowValidationError)
   expect(unreadable).toEqual([])
   const pair = { role: 'follower', policy: { witnesses: 1, aloneForMs: 0, whenAlone: 'hold' }, vantages: {} } as const
   return decidePaired(empty, { kind: 'pair', pair, rows: changes }, NOW).state

@@ -1,28 +1,28 @@
 import { expect, test } from 'vitest'
-import { judgeDebt } from '../../src/core/pair/debts.ts'
+import { decideOwnBreadcrumb } from '../../src/core/pair/debts.ts'
 import { decidePaired } from '../../src/core/pair/decide.ts'
-import { fitterOf, sightingsOf } from '../../src/core/pair/members.ts'
-import { anchored, localInstant } from '../../src/core/pair/pair-time.ts'
-import type { Head, Member } from '../../src/core/pair/records.ts'
+import { findHealthierMember, sharedVerdictsOf } from '../../src/core/pair/members.ts'
+import { localInstant, updateAnchor } from '../../src/core/pair/pair-time.ts'
+import type { HeadRecord, Member } from '../../src/core/pair/records.ts'
 import { Draft } from '../../src/core/state/draft.ts'
 import { outletKey, type PowerOperation } from '../../src/core/state/features/power.ts'
 import { roundOf } from '../../src/core/state/initial.ts'
 import type { PairInput, State } from '../../src/core/state/types.ts'
 import { later } from '../../src/core/time.ts'
 import { NOON } from '../faces/clock.ts'
-import { calm, cycling, hostNow } from '../faces/situation.ts'
+import { healthySiteState, hostNow, powerCyclingState } from '../faces/situation.ts'
 
-const CYCLE = Object.values(cycling().intents)[0]!
+const CYCLE = Object.values(powerCyclingState().intents)[0]!
 const OUTLET = CYCLE.legs[0]!.ref
 const HOUR_MS = 3_600_000
 
 function judged(state: State, isInformed = true) {
   const debt = { ...OUTLET, intent: CYCLE.id, target: 'pve2', reason: '', offAt: later(NOON, -HOUR_MS), holdMs: 1000 }
-  return judgeDebt(state, debt, { isInformed, mayBeLate: false }, NOON)
+  return decideOwnBreadcrumb(state, debt, { isInformed, mayBeLate: false }, NOON)
 }
 
 const during = (changes: Partial<PowerOperation>) => ({
-  ...cycling(),
+  ...powerCyclingState(),
   intents: { [CYCLE.id]: { ...CYCLE, mustBeOnBy: later(NOON, -1), ...changes } },
 })
 
@@ -36,7 +36,7 @@ test('a former leader does not turn on an outlet that another operation holds of
 })
 
 test('a former leader does not turn on an outlet that a person turned off, unless the leader may have lost rows', () => {
-  const state = structuredClone(calm())
+  const state = structuredClone(healthySiteState())
   Object.assign(state.outlets, { [outletKey(OUTLET)]: { personOffSince: NOON } })
   expect(judged(state)).toBe('forget')
   const draft = new Draft(state, NOON)
@@ -55,28 +55,29 @@ const decided = (state: State, input: Partial<PairInput>, now = NOON) =>
 
 test('an instance that was suspended drops its verdicts, whether etcd or its own clock reveals the gap', () => {
   const isDown = (state: State) => state.hostsNow.pve2?.verdict === 'down'
-  const state = calm({ hostsNow: { pve2: hostNow('pve2', 'down', 8) } })
+  const state = healthySiteState({ hostsNow: { pve2: hostNow('pve2', 'down', 8) } })
   const fresh = [decided(state, {}), decided(state, TAKEOVER)]
   const stale = [decided(state, { stoodStill: true }), decided(state, TAKEOVER, later(NOON, HOUR_MS))]
   expect([...fresh, ...stale].map(isDown)).toEqual([true, true, false, false])
 })
 
 test('a successor does not trust its own reading of an outlet that the former leader was switching', () => {
-  const { readings } = decided({ ...cycling(), devicesNow: calm().devicesNow }, TAKEOVER).devicesNow[OUTLET.device]!
-  expect(Object.keys(calm().devicesNow[OUTLET.device]!.readings).filter((outlet) => !(outlet in readings))).toEqual([
-    OUTLET.outlet,
-  ])
+  const { readings } = decided({ ...powerCyclingState(), devicesNow: healthySiteState().devicesNow }, TAKEOVER)
+    .devicesNow[OUTLET.device]!
+  expect(
+    Object.keys(healthySiteState().devicesNow[OUTLET.device]!.readings).filter((outlet) => !(outlet in readings)),
+  ).toEqual([OUTLET.outlet])
 })
 
 test('a follower writes none of the rows that a single instance writes at its start', () => {
-  const state = decided(calm(), {})
+  const state = decided(healthySiteState(), {})
   const breadcrumbs = [{ ...OUTLET, intent: 'lost', target: 'pve2', reason: '', offAt: NOON, holdMs: 1000 }]
   expect(decidePaired(state, { kind: 'marks-found', breadcrumbs }, NOON).state.intents).toEqual({})
 })
 
 test('a witness reports nothing from an old round, and reports a host alive after one reply from its kernel', () => {
-  const state = calm({ hostsNow: { pve2: { ...hostNow('pve2', 'down', 8), wedgedRounds: 1 } } })
-  const after = (ms: number) => sightingsOf(state, later(roundOf(state).at, ms), () => ({ loss: 0 }))
+  const state = healthySiteState({ hostsNow: { pve2: { ...hostNow('pve2', 'down', 8), wedgedRounds: 1 } } })
+  const after = (ms: number) => sharedVerdictsOf(state, later(roundOf(state).at, ms), () => ({ loss: 0 }))
   expect(after(2 * state.policy.intervalMs)).toEqual({ pve2: { verdict: 'wedged', loss: 0 } })
   expect(after(2 * state.policy.intervalMs + 1)).toEqual({})
 })
@@ -84,11 +85,11 @@ test('a witness reports nothing from an old round, and reports a host alive afte
 test('leadership is not handed to an observer, nor to an instance with a problem of its own', () => {
   const member = (problems: string[], observer = false) => ({ problems, observer }) as unknown as Member
   const others = [member([], true), member(['cannot write its state']), member(['cannot reach a'])]
-  expect(fitterOf(member(['cannot reach a', 'cannot reach b']), others)).toBe(others[2])
+  expect(findHealthierMember(member(['cannot reach a', 'cannot reach b']), others)).toBe(others[2])
 })
 
 const NOW = { bootId: 'this', monoMs: 60_000, wallMs: 9 * HOUR_MS }
-const HEAD = { pairMs: HOUR_MS, wallMs: NOW.wallMs } as Head
+const HEAD = { pairMs: HOUR_MS, wallMs: NOW.wallMs } as HeadRecord
 
 test('an instant counts as from an earlier boot if it precedes this boot or is an estimate', () => {
   const bootOf = (agoMs: number, isGuess: boolean) =>
@@ -102,7 +103,7 @@ test('an instant counts as from an earlier boot if it precedes this boot or is a
 
 test('pair time that has run ahead of the leader is set back, so that no hold is cut short', () => {
   const ahead = { pairMs: HOUR_MS + 30_000, at: NOW, isGuess: false }
-  expect([anchored(ahead, HEAD, NOW, 30_000).pairMs, anchored(ahead, HEAD, NOW, 29_000).pairMs]).toEqual([
+  expect([updateAnchor(ahead, HEAD, NOW, 30_000).pairMs, updateAnchor(ahead, HEAD, NOW, 29_000).pairMs]).toEqual([
     ahead.pairMs,
     HOUR_MS,
   ])
@@ -110,5 +111,8 @@ test('pair time that has run ahead of the leader is set back, so that no hold is
 
 test('pair time from an earlier boot is an estimate until a leader has been seen', () => {
   const known = { pairMs: HOUR_MS, at: { ...NOW, bootId: 'earlier' }, isGuess: false }
-  expect([anchored(known, HEAD, NOW, undefined).isGuess, anchored(known, HEAD, NOW, 0).isGuess]).toEqual([true, false])
+  expect([updateAnchor(known, HEAD, NOW, undefined).isGuess, updateAnchor(known, HEAD, NOW, 0).isGuess]).toEqual([
+    true,
+    false,
+  ])
 })

@@ -4,19 +4,19 @@ import { decide } from '../../src/core/decide.ts'
 import type { PowerRequest } from '../../src/core/state/features/power.ts'
 import type { State } from '../../src/core/state/types.ts'
 import { NOON } from '../faces/clock.ts'
-import { calm } from '../faces/situation.ts'
+import { healthySiteState } from '../faces/situation.ts'
 import { onBattery } from '../faces/ups-situation.ts'
 
 const patchingHeld = (state: State, host: string) => holdsOn(state, 'patching', { host }, NOON)[0]?.sentence
 
 test('no guest is patched on battery', () => {
-  expect(patchingHeld(calm(), 'pve1')).toBeUndefined()
-  expect(patchingHeld(onBattery(calm()), 'pve1')).toContain('power failure')
+  expect(patchingHeld(healthySiteState(), 'pve1')).toBeUndefined()
+  expect(patchingHeld(onBattery(healthySiteState()), 'pve1')).toContain('power failure')
 })
 
 test('maintenance suspends patching for the guests of that host, and a host update suspends it for all guests', () => {
   const order = { order: 'maintenance', host: 'pve2', forMs: 60_000, reason: 'a disk', by: 'cli:anna' } as const
-  const { state } = decide(calm(), { kind: 'operator', order }, NOON)
+  const { state } = decide(healthySiteState(), { kind: 'operator', order }, NOON)
   expect(patchingHeld(state, 'pve1')).toBeUndefined()
   expect(patchingHeld(state, 'pve2')).toBe('pve2 is in maintenance (started by cli:anna, reason: a disk).')
   const update = { ...Object.values(state.claims)[0], purpose: 'update' } as PowerRequest

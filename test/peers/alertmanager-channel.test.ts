@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Labels } from '../../src/core/alert-catalog/types.ts'
 import { fingerprintOf } from '../../src/core/alerts/fingerprint.ts'
-import { AlertmanagerManners } from '../../src/lab/servers/channels/alertmanager.ts'
+import { AlertmanagerEmulator } from '../../src/lab/servers/channels/alertmanager.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { alertmanagerDriver } from '../../src/notify/alertmanager/driver.ts'
 import { sampleAlert, sampleMessage } from '../../src/notify/testing/sample-message.ts'
@@ -19,7 +19,7 @@ type Hook = { status: string; alerts: { status: string; labels: Labels; fingerpr
 describe.skipIf(reason)('a real Alertmanager', () => {
   let real: Alertmanager
   let emulated: ChannelServer
-  let manners: AlertmanagerManners
+  let manners: AlertmanagerEmulator
   let sink: Server
   const hooks: Hook[] = []
 
@@ -40,7 +40,7 @@ describe.skipIf(reason)('a real Alertmanager', () => {
 route: { receiver: relay, group_by: ['...'], group_wait: 10ms, group_interval: 100ms, repeat_interval: 1h }
 receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/hooks/alertmanager' }] }]
 `)
-    manners = new AlertmanagerManners(Date.now, { groupWaitMs: 10, groupIntervalMs: 100 })
+    manners = new AlertmanagerEmulator(Date.now, { groupWaitMs: 10, groupIntervalMs: 100 })
     emulated = await ChannelServer.open(manners)
   })
   afterAll(async () => {

@@ -5,10 +5,10 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { Disclosed } from '../../src/config/secret.ts'
+import { InMemorySecret } from '../../src/config/secret.ts'
 import { nextBatch } from '../../src/core/pair/rows.ts'
 import { type EtcdSettings, EtcdStore } from '../../src/etcd/etcd-store.ts'
-import { MAX_ANSWER_BYTES } from '../../src/etcd/gateway.ts'
+import { MAX_RESPONSE_BYTES } from '../../src/etcd/gateway.ts'
 import { claimNetwork } from '../../src/lab/testing/network.ts'
 import { EtcdModel } from '../sim/pair/etcd-model.ts'
 import { selfSigned } from '../sockets/certificate.ts'
@@ -136,7 +136,7 @@ describe.skipIf(reason)('the real etcd', () => {
   test('an etcd login is used and renewed, and a wrong, missing or read-only one is reported', async () => {
     const guarded = await ownEtcd('--bcrypt-cost=4')
     const as = (username: string, password = 'sesame') =>
-      storeAt(guarded.url, { prefix: '/ours', login: { username, password: new Disclosed(password) } })
+      storeAt(guarded.url, { prefix: '/ours', login: { username, password: new InMemorySecret(password) } })
     expect(await all(as('readwrite'))).toMatchObject(says(/etcdctl auth enable/))
     await guarded.ctl('user', 'add', 'root:sesame')
     for (const name of ['readwrite', 'read']) {
@@ -190,7 +190,7 @@ describe.skipIf(reason)('the real etcd', () => {
 test.each([
   ['a web page', () => '<html>', /not etcd’s JSON gateway/],
   ['a response with missing fields', () => '{"header":{}}', /response from etcd is incomplete/],
-  ['an endless response', () => Buffer.alloc(MAX_ANSWER_BYTES + 1), /larger than/],
+  ['an endless response', () => Buffer.alloc(MAX_RESPONSE_BYTES + 1), /larger than/],
 ])('%s is not mistaken for an empty etcd', async (_, body, words) => {
   const server = createServer((_request, response) => response.end(body())).listen(0, '127.0.0.1')
   onTestFinished(() => void server.close())

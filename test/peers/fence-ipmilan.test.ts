@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Outcome } from '../../src/ports/power-device.ts'
+import type { DeviceOutcome } from '../../src/ports/power-device.ts'
 import { fenceDriver, schema } from '../../src/power-devices/fence/driver.ts'
 import { missingPeers, peerPath } from './find-peer.ts'
 import { type Bmc, freeUdpPort, startBmc } from './ipmi-sim.ts'
@@ -73,7 +73,7 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
   test('with a wrong password fence_ipmilan neither reads nor switches, and the password is never shown', async () => {
     const before = bmc.calls().length
     const wrong = await device({ password: { file: join(dir, 'wrong-password') }, verbose: true })
-    for (const outcome of [await wrong.identify(never), await wrong.turnOff('', never)] as Outcome<unknown>[]) {
+    for (const outcome of [await wrong.identify(never), await wrong.turnOff('', never)] as DeviceOutcome<unknown>[]) {
       expect(outcome).toMatchObject({ ok: false, error: { code: 'agent-failed' } })
       expect(JSON.stringify(outcome)).toContain('a wrong password')
       expect(JSON.stringify(outcome)).not.toContain('wrong-9001')

@@ -11,7 +11,7 @@ import { GuestCommands } from '../../src/engine/guests/commands.ts'
 import { GuestMonitor } from '../../src/engine/guests/monitor.ts'
 import { runnerOn } from '../../src/engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
-import type { ClusterAsk } from '../../src/proxmox/asking/ask-cluster.ts'
+import type { ClusterClient } from '../../src/proxmox/asking/ask-cluster.ts'
 import { GuestAgent } from '../../src/proxmox/guests/agent.ts'
 import { hangScript, INSPECT_SCRIPT } from '../../src/proxmox/guests/linux.ts'
 import { createVmApi } from '../../src/proxmox/guests/vm-api.ts'
@@ -40,7 +40,7 @@ function newFolder(): string {
 }
 
 /** The monitor and the commands, for a cluster whose only VM is the real one. */
-function watching(cluster: ClusterAsk, qmp: QemuSocket, watchdog: string) {
+function watching(cluster: ClusterClient, qmp: QemuSocket, watchdog: string) {
   const stopping = new AbortController()
   onTestFinished(() => stopping.abort())
   const { signal } = stopping

@@ -21,7 +21,7 @@ test('the nut driver switches an outlet through a real upsd', async (context) =>
     const lines = createInterface({ input: socket }).on('error', () => {})
     lines.on('line', (line) => {
       const [verb, command = '', argument] = line.split(' ')
-      if (verb === 'INSTCMD') pdu.carryOut(command, argument)
+      if (verb === 'INSTCMD') pdu.executeCommand(command, argument)
       if (verb === 'DUMPALL')
         say([...values(), ...pdu.commands().map((each) => `ADDCMD ${each}`), 'DATAOK', 'DUMPDONE'])
       else say(verb === 'PING' ? ['PONG'] : values())

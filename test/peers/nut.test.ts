@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { PacedClock } from '../../src/app/system-clock.ts'
-import { Disclosed } from '../../src/config/secret.ts'
+import { InMemorySecret } from '../../src/config/secret.ts'
 import type { UpsReading } from '../../src/core/state/features/ups-site.ts'
 import { NutConnection } from '../../src/nut/connection.ts'
 import type { NutUnit } from '../../src/nut/settings.ts'
@@ -28,7 +28,7 @@ function unit(part: Partial<NutUnit> = {}): NutUnit {
     port: upsd.port,
     upsName: 'ups',
     username,
-    password: new Disclosed(password),
+    password: new InMemorySecret(password),
     ...part,
   }
 }
@@ -94,7 +94,7 @@ describe.skipIf(reason)('a real upsd', () => {
   )
 
   test('a LOGIN that upsd refuses is reported at the next poll', async () => {
-    const held = begin({ password: new Disclosed('wrong') })
+    const held = begin({ password: new InMemorySecret('wrong') })
     await heard('OL')
     held.hold('rack', 'pve1')
     const reading = await until(({ loginRefused }) => loginRefused !== undefined)
@@ -108,7 +108,7 @@ describe.skipIf(reason)('a real upsd', () => {
 
   test('the client sets writable variables, and reports those that it cannot set', async () => {
     const { username, password } = ADMIN
-    const asked = begin({ username, password: new Disclosed(password) })
+    const asked = begin({ username, password: new InMemorySecret(password) })
     await heard('OL')
     expect(await asked.set('rack', 'ups.load', '40')).toMatchObject({ ok: true })
     await until(({ loadPercent }) => loadPercent === 40)
@@ -156,7 +156,7 @@ describe.skipIf(reason)('a real upsd', () => {
   })
 
   test('a wrong upsd password goes unnoticed until a command needs it', async () => {
-    const opened = await NutConnection.open(unit({ password: new Disclosed('wrong') }), 2_000)
+    const opened = await NutConnection.open(unit({ password: new InMemorySecret('wrong') }), 2_000)
     if (!opened.ok) throw new Error(opened.sentence)
     expect(await opened.value.ask('LOGIN', 'ups')).toMatchObject({ ok: false, code: 'access-denied' })
     opened.value.close()
@@ -176,7 +176,7 @@ describe.skipIf(reason)('a real upsd', () => {
 
   test('the client lists the commands of the UPS, and reports an unknown command', async () => {
     const { username, password } = ADMIN
-    const asked = begin({ username, password: new Disclosed(password) })
+    const asked = begin({ username, password: new InMemorySecret(password) })
     const { commands } = await asked.commands('rack')
     expect(commands).toContain('load.off')
     expect(await asked.command('rack', 'no.such')).toMatchObject({ ok: false, code: 'not-supported' })
@@ -246,7 +246,7 @@ describe.skipIf(reason)('a real upsd and a real upsmon', () => {
   afterEach(() => watch?.close())
 
   test('the client, as the primary, sets a forced shutdown that upsmon sees', async () => {
-    await begin({ username: 'primary', password: new Disclosed('primary') }).forceShutdown('rack')
+    await begin({ username: 'primary', password: new InMemorySecret('primary') }).forceShutdown('rack')
     expect((await heard('FSD')).status).toContain('OL')
     await upsd.stopServer()
     await upsd.startServer()

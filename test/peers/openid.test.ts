@@ -9,14 +9,14 @@ import { OPENID_CALLBACK_PATH, OPENID_START_PATH } from '../../src/api/session.t
 import { addUser } from '../../src/app/access/manage.ts'
 import { Secret } from '../../src/config/secret.ts'
 import { Caller, FORWARDED, PASSWORD } from '../faces/caller.ts'
-import { type Serving, serving } from '../faces/serving.ts'
+import { startTestServer, type TestServer } from '../faces/serving.ts'
 import { type OpenIdProvider, startOpenIdProvider } from './openid-provider.ts'
 
-let served: Serving
+let served: TestServer
 let provider: OpenIdProvider
 let browser: Caller
 beforeEach(async () => {
-  served = await serving()
+  served = await startTestServer()
   const groups = { admin: ['family', 'admins'], relative: ['family'], guest: ['guests'] }
   provider = await startOpenIdProvider({ redirectUri: served.url + OPENID_CALLBACK_PATH, groups })
   browser = new Caller(served.url, FORWARDED)

@@ -9,7 +9,7 @@ import { PacedClock, SystemClock } from '../../src/app/system-clock.ts'
 import { failure } from '../../src/core/result.ts'
 import type { Endpoint } from '../../src/proxmox/api/endpoint.ts'
 import type { ApiRequest } from '../../src/proxmox/api/request.ts'
-import type { ClusterAsk } from '../../src/proxmox/asking/ask-cluster.ts'
+import type { ClusterClient } from '../../src/proxmox/asking/ask-cluster.ts'
 import { rootOf } from './qemu.ts'
 
 type Fields = Record<string, unknown>
@@ -97,7 +97,7 @@ exec /agent/ld-linux-x86-64.so.2 --library-path /agent /agent/qemu-ga -p /dev/vp
 type Bridged = { readonly qmp: QemuSocket; readonly agent?: QemuSocket; readonly agentRuns?: () => boolean }
 
 /** Serves the API calls about VM 100 from a real QEMU and its agent, as PVE/API2/Qemu/Agent.pm does. */
-export function bridge({ qmp, agent, agentRuns }: Bridged): ClusterAsk {
+export function bridge({ qmp, agent, agentRuns }: Bridged): ClusterClient {
   const answer = async ({ path, params = {} }: ApiRequest): Promise<unknown> => {
     if (path.endsWith('/pending')) return [{ key: 'watchdog', value: 'i6300esb' }]
     if (path.includes('/agent/')) {

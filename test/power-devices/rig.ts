@@ -1,6 +1,6 @@
 import type { TestContext } from 'vitest'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
-import { REGISTRIES, registered } from '../../src/app/registry.ts'
+import { lookUpDriver, REGISTRIES } from '../../src/app/registry.ts'
 import type { Configuration } from '../../src/config/configuration.ts'
 import { toPolicy } from '../../src/config/policy.ts'
 import { formatProblems } from '../../src/config/problem.ts'
@@ -11,7 +11,7 @@ import type { WakeOnLan } from '../../src/core/state/policy.ts'
 import type { Effect, Event, Input, Order, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { DeviceQueues } from '../../src/engine/device-queues.ts'
-import type { Login, SwitchServer, SwitchSite } from '../../src/lab/servers/switches/switch-server.ts'
+import type { Login, SwitchEnvironment, SwitchServer } from '../../src/lab/servers/switches/switch-server.ts'
 import { claimNetwork } from '../../src/lab/testing/network.ts'
 import {
   type Action,
@@ -22,7 +22,7 @@ import {
   type Strip,
   type World,
 } from '../../src/lab/world/index.ts'
-import { OFF_LEAVES_WITHIN_MS, type PowerDevice } from '../../src/ports/power-device.ts'
+import { OFF_SEND_DEADLINE_MS, type PowerDevice } from '../../src/ports/power-device.ts'
 import { probe } from '../sim/prober.ts'
 import { type Emulator, LOGIN, type Subject, served } from './subjects.ts'
 
@@ -38,7 +38,7 @@ const nextAddress = () => `${NETWORK}.${1 + (opened++ % 200)}`
 /**
  * Creates a world with pve1 on outlet 0 of a strip and another host on outlet 1. Time passes only when it is advanced.
  */
-export function createSite(pve1: Partial<HostSpec> = {}): SwitchSite {
+export function createSite(pve1: Partial<HostSpec> = {}): SwitchEnvironment {
   const world = createWorld({
     strips: [{ name: 'strip', deviceId: 'A1'.repeat(20), outletCount: 2, aliases: ['pve1', 'nas'] }],
     hosts: [
@@ -52,7 +52,7 @@ export function createSite(pve1: Partial<HostSpec> = {}): SwitchSite {
 export type RigOptions = {
   /** The device timeout in real time. The default is never reached, however busy the machine is. */
   readonly timeout?: string
-  readonly site?: SwitchSite
+  readonly site?: SwitchEnvironment
   readonly address?: string
   /** Additional configuration keys of pve1 and of its device. */
   readonly host?: object
@@ -85,7 +85,7 @@ export class Rig {
     // Virtual time stands still during a command, so the queue's real five seconds must not run out on a busy machine.
     const turnOff = this.device.turnOff.bind(this.device)
     this.device.turnOff = (outlet, signal, withinMs, onAfterSeconds) =>
-      turnOff(outlet, signal, withinMs === OFF_LEAVES_WITHIN_MS ? 60_000 : withinMs, onAfterSeconds)
+      turnOff(outlet, signal, withinMs === OFF_SEND_DEADLINE_MS ? 60_000 : withinMs, onAfterSeconds)
     this.state = initialState(EMPTY_SNAPSHOT, toPolicy(configuration), this.now())
     this.#queues = new DeviceQueues(devices, { now: () => this.now(), pace: 1, sleep: () => new Promise(() => {}) })
   }
@@ -102,7 +102,7 @@ export class Rig {
     context.onTestFinished(() => emulator.stop())
     const configuration = configure(emulator, options)
     const devices = configuration.powerDevices.map(({ name, driver, settings }) =>
-      registered(REGISTRIES.drivers, driver).create(name, settings),
+      lookUpDriver(REGISTRIES.drivers, driver).create(name, settings),
     )
     const rig = new Rig(site.world, emulator, configuration, await Promise.all(devices))
     context.onTestFinished(() => rig.#queues.close())
@@ -200,7 +200,7 @@ export class Rig {
 /** Opens a rig and also returns its emulator. `traits` are set on the emulator before the first request. */
 export async function rigWith<Server extends SwitchServer>(
   context: TestContext,
-  Kind: new (site: SwitchSite, login: Login) => Server,
+  Kind: new (site: SwitchEnvironment, login: Login) => Server,
   traits: Partial<Server> = {},
   options: RigOptions = {},
 ): Promise<{ rig: Rig; server: Server }> {
@@ -215,7 +215,7 @@ export async function rigWith<Server extends SwitchServer>(
 const SLOWEST_COMMAND_MS = 6_000
 
 function configure({ settings, outlet }: Emulator, options: RigOptions): Configuration {
-  const { shape } = registered(REGISTRIES.drivers, String(settings.driver)).schema
+  const { shape } = lookUpDriver(REGISTRIES.drivers, String(settings.driver)).schema
   const timing = { timeout: options.timeout ?? '60s', ...('verifyWithin' in shape ? { verifyWithin: '0s' } : {}) }
   const power = [{ device: 'strip', outlet: outlet || undefined }]
   const text = JSON.stringify({

@@ -1,6 +1,6 @@
 import { afterEach, expect, type TestContext, test, vi } from 'vitest'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
-import { REGISTRIES, registered } from '../../src/app/registry.ts'
+import { lookUpDriver, REGISTRIES } from '../../src/app/registry.ts'
 import type { Cli } from '../../src/cli/cli.ts'
 import { discoverCommand } from '../../src/cli/commands/discover.ts'
 import { initCommand } from '../../src/cli/commands/init.ts'
@@ -85,7 +85,7 @@ test.for(DRIVERS)('%s: the file that init writes reaches the right outlets', asy
     .flatMap(({ levels }) => levels.flat())
     .map(async (ref) => {
       const settings = powerDevices.find(({ name }) => name === ref.device)?.settings
-      const device = await registered(REGISTRIES.drivers, driver).create(ref.device, settings)
+      const device = await lookUpDriver(REGISTRIES.drivers, driver).create(ref.device, settings)
       const all = await device.readAll(context.signal)
       return all.ok ? all.value.find(({ outlet }) => outlet === ref.outlet) : all
     })
@@ -137,7 +137,7 @@ test.for(SUBJECTS.filter(({ driver }) => ['redfish', 'ipmi'].includes(driver)))(
     expect((await init()).err).toContain('--username')
     const { hosts, powerDevices } = load((await init('--username', LOGIN.username, '--host', 'pve1=127.0.0.2')).out)
     expect(hosts).toMatchObject([{ name: 'pve1', levels: [[{ device: 'bmc' }]] }])
-    const device = await registered(REGISTRIES.drivers, subject.driver).create('bmc', powerDevices[0]?.settings)
+    const device = await lookUpDriver(REGISTRIES.drivers, subject.driver).create('bmc', powerDevices[0]?.settings)
     expect(await device.read('', context.signal)).toMatchObject({ value: { state: 'on' } })
   },
 )

@@ -4,7 +4,12 @@ import { type StripOptions, StripServer } from '../../src/lab/servers/kasa/strip
 import { HomeAssistantServer } from '../../src/lab/servers/switches/home-assistant.ts'
 import { NutPduServer } from '../../src/lab/servers/switches/nut-pdu.ts'
 import { ShellyGen1Server, ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
-import type { Login, SwitchMishap, SwitchServer, SwitchSite } from '../../src/lab/servers/switches/switch-server.ts'
+import type {
+  Login,
+  SwitchEnvironment,
+  SwitchFault,
+  SwitchServer,
+} from '../../src/lab/servers/switches/switch-server.ts'
 import { TasmotaServer } from '../../src/lab/servers/switches/tasmota.ts'
 import { missingPeers } from '../peers/find-peer.ts'
 import { AgentDevice, IpmiDevice, ProgramDevice } from './agent-device.ts'
@@ -19,7 +24,7 @@ export type Emulator = {
   readonly settings: Record<string, unknown>
   /** The name of the host's outlet in the configuration. It is empty for a BMC. */
   readonly outlet: string
-  plan(mishap: SwitchMishap): void
+  plan(mishap: SwitchFault): void
   demandLogin(login: Login): void
   setHubDown?(isDown: boolean): void
   follow(): Promise<void>
@@ -37,10 +42,10 @@ export type Subject = {
   readonly has: readonly ('timer' | 'identity' | 'hub')[]
   /** The reason why the device cannot be tested on this machine. */
   readonly missing?: string
-  open(site: SwitchSite, address: string): Promise<Emulator>
+  open(site: SwitchEnvironment, address: string): Promise<Emulator>
 }
 
-export function served(create: (site: SwitchSite, login: Login) => SwitchServer): Subject['open'] {
+export function served(create: (site: SwitchEnvironment, login: Login) => SwitchServer): Subject['open'] {
   return async (site, address) => {
     const server = await create(site, LOGIN).listen(address, 0)
     return {

@@ -1,19 +1,19 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import type { OwnAlertName } from '../../src/core/alert-catalog/table.ts'
-import { Sight } from '../../src/core/alerts/own/condition.ts'
+import { AlertContext } from '../../src/core/alerts/own/condition.ts'
 import { labelsOf } from '../../src/core/alerts/own/update.ts'
 import { findingsIn } from '../../src/core/cluster/testing/scene.ts'
 import { decide } from '../../src/core/decide.ts'
 import { Draft } from '../../src/core/state/draft.ts'
 import { NOON } from '../faces/clock.ts'
-import { calm } from '../faces/situation.ts'
+import { healthySiteState } from '../faces/situation.ts'
 import { SITUATIONS } from './alert-situations.ts'
 
 // Routes and silences match on labels, so an alert may gain a label but never lose or change one. The files hold what the
 // code of each release produced for alert-situations.ts. They are records: add one for a new release, and never edit them.
 
-const sight = new Sight(new Draft(calm(), NOON), calm(), false)
+const observation = new AlertContext(new Draft(healthySiteState(), NOON), healthySiteState(), false)
 
 function recorded(release: string, kind: 'subject' | 'situation') {
   const lines = readFileSync(new URL(`alert-labels-${release}.txt`, import.meta.url), 'utf8').split('\n')
@@ -28,13 +28,13 @@ function recorded(release: string, kind: 'subject' | 'situation') {
 
 describe.each(['18b7c80', '3772619'])('the labels of release %s', (release) => {
   it.each(recorded(release, 'subject'))('$name about $of keeps its released labels', ({ name, of, labels }) => {
-    expect(labelsOf(sight, name, of)).toMatchObject(labels)
+    expect(labelsOf(observation, name, of)).toMatchObject(labels)
   })
 
   it.each(recorded(release, 'situation'))('$name keeps its released labels when $of', ({ of, labels }) => {
     const [spec = {}, clues] = SITUATIONS[of] ?? []
     const fired = findingsIn(spec, [], clues).map((each) => ({
-      ...labelsOf(sight, each.name, each.subject),
+      ...labelsOf(observation, each.name, each.subject),
       ...each.labels,
     }))
     expect(fired).toContainEqual(expect.objectContaining(labels))
@@ -44,7 +44,7 @@ describe.each(['18b7c80', '3772619'])('the labels of release %s', (release) => {
 it('PveBackupFailed fires with the labels of both its guest and its node', () => {
   const [finding] = findingsIn(SITUATIONS['a guest fails in a backup job']?.[0] ?? {})
   if (finding === undefined) throw new Error('the failed backup was not found')
-  expect(decide(calm(), { kind: 'observed', ...finding }, NOON).incoming).toMatchObject([
+  expect(decide(healthySiteState(), { kind: 'observed', ...finding }, NOON).incoming).toMatchObject([
     { status: 'firing', labels: { alertname: 'PveBackupFailed', cluster: 'home', guest: 'qemu/100', node: 'pve1' } },
   ])
 })

@@ -1,4 +1,4 @@
-import type { Clues } from '../../src/core/cluster/conditions/rule.ts'
+import type { ExternalFacts } from '../../src/core/cluster/conditions/rule.ts'
 import {
   config,
   guest,
@@ -47,7 +47,7 @@ const log = { whole: true, guests: { 100: { ok: false, why: 'no space left' } } 
 const service = (state: string) => ({ sid: 'vm:100', node: 'pve1', state, requestState: 'started' })
 
 /** A cluster rule chooses its own subject, and with it the labels, so these alerts are also compared by situation. */
-export const SITUATIONS: Readonly<Record<string, readonly [LabSpec, Clues?]>> = {
+export const SITUATIONS: Readonly<Record<string, readonly [LabSpec, ExternalFacts?]>> = {
   'a node is cut off': [{ specs: cutOff3 }],
   'no node has quorum': [{ specs: allAlone }],
   'no node reports': [{ specs: allOld }],

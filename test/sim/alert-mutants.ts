@@ -13,7 +13,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a cycle is not announced',
     edits: edit(
       `${OWN}discover.ts`,
-      'if (isNew && isCycle(operation) && hasCut(operation))',
+      'if (isNew && isCycle(operation) && hasCommittedOff(operation))',
       'if (isNew && operation === undefined)',
     ),
     first: 'alerts: an outage',
@@ -102,12 +102,12 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'flap damping is off',
-    edits: edit(`${OWN}lifecycle.ts`, 'known.alert.everyTime !== true && flaps(sight, record)', 'false'),
+    edits: edit(`${OWN}lifecycle.ts`, 'known.alert.everyTime !== true && isAlertFlapping(context, record)', 'false'),
     first: 'alerts: a flapping alert keeps',
   },
   {
     name: 'flap damping never ends',
-    edits: edit(`${OWN}lifecycle.ts`, 'sight.sinceMs(at) < FLAPS_WITHIN_MS', 'at !== undefined'),
+    edits: edit(`${OWN}lifecycle.ts`, 'context.sinceMs(at) < FLAPS_WITHIN_MS', 'at !== undefined'),
     first: 'alerts: a flapping alert keeps',
   },
   {
@@ -136,15 +136,19 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the alert about an orphaned pending ON never resolves',
-    edits: edit(`${OWN}announce.ts`, "if (input.kind === 'started') forgetProcess(sight)", 'void forgetProcess'),
+    edits: edit(
+      `${OWN}announce.ts`,
+      "if (input.kind === 'started') clearPreviousProcessAlerts(context)",
+      'void clearPreviousProcessAlerts',
+    ),
     first: 'alerts: a breadcrumb',
   },
   {
     name: 'a removed host fires for ever',
     edits: edit(
       `${OWN}host-conditions.ts`,
-      "    if (host === undefined) return 'ended'\n    return sight",
-      "    if (host === undefined) return 'unsure'\n    return sight",
+      "    if (host === undefined) return 'ended'\n    return context",
+      "    if (host === undefined) return 'unsure'\n    return context",
     ),
     first: 'alerts: the alerts of a host',
   },

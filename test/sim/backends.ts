@@ -2,10 +2,10 @@ import {
   act,
   armTimer,
   clearTimers,
-  type Delivery,
   findHost,
   findStrip,
-  relay,
+  type RelayDelivery,
+  sendRelayCommand,
   stripReachable,
   type World,
 } from '../../src/lab/world/index.ts'
@@ -18,7 +18,7 @@ export interface Backend {
   deviceId(): string
   outlets(): readonly string[]
   see(outlet: string): Seen | undefined
-  turn(outlet: string, on: boolean, delivery: Delivery): void
+  turn(outlet: string, on: boolean, delivery: RelayDelivery): void
   /** Arms the timer. Returns false if the device has none. */
   arm(outlet: string, seconds: number): boolean
   disarm(outlet: string): boolean
@@ -39,7 +39,7 @@ export function stripBackend(world: World, name: string): Backend {
     },
     turn(name, on, delivery) {
       const outlet = outletOf(name)
-      if (outlet !== undefined) relay(world, outlet, on, delivery)
+      if (outlet !== undefined) sendRelayCommand(world, outlet, on, delivery)
     },
     arm(name, seconds) {
       const outlet = outletOf(name)

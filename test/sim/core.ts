@@ -2,7 +2,7 @@ import { goneCleanly, watchStops } from '../../src/core/cluster/clean-stops.ts'
 import { peersOf } from '../../src/core/cluster/feeds.ts'
 import { judgeCluster } from '../../src/core/cluster/model.ts'
 import { decide } from '../../src/core/decide.ts'
-import { owesPower } from '../../src/core/restart.ts'
+import { hasOutletsToRestore } from '../../src/core/restart.ts'
 import { apply, snapshotOf } from '../../src/core/state/apply.ts'
 import { initialState } from '../../src/core/state/initial.ts'
 import { stepUpdates } from '../../src/core/updates/step.ts'
@@ -14,7 +14,7 @@ export type Core = {
   readonly apply: typeof apply
   readonly snapshotOf: typeof snapshotOf
   readonly initialState: typeof initialState
-  readonly owesPower: typeof owesPower
+  readonly owesPower: typeof hasOutletsToRestore
   /** The functions that evaluate the views of a Proxmox cluster. */
   readonly cluster: ClusterCore
 }
@@ -28,7 +28,15 @@ export type ClusterCore = {
 
 const realCluster: ClusterCore = { judgeCluster, peersOf, watchStops, goneCleanly }
 
-export const realCore: Core = { decide, stepUpdates, apply, snapshotOf, initialState, owesPower, cluster: realCluster }
+export const realCore: Core = {
+  decide,
+  stepUpdates,
+  apply,
+  snapshotOf,
+  initialState,
+  owesPower: hasOutletsToRestore,
+  cluster: realCluster,
+}
 
 /** Bugs that an engine could have even with a correct core. They are injected into the harness itself. */
 export type EngineFlaws = {

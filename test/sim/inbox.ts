@@ -1,6 +1,6 @@
-import type { AlertUpdate, Incoming } from '../../src/core/alert-catalog/types.ts'
+import type { AlertUpdate, InboxItem } from '../../src/core/alert-catalog/types.ts'
 
-export type Arrived = { readonly trueMs: number; readonly incoming: Incoming }
+export type Arrived = { readonly trueMs: number; readonly incoming: InboxItem }
 
 /**
  * The alert inbox as stored on disk. Writes that fail on a full disk stay pending, and are lost if the process dies.
@@ -13,7 +13,7 @@ export class Inbox {
     return this.#rows
   }
 
-  take(incoming: readonly Incoming[], ok: boolean, trueMs: number): void {
+  take(incoming: readonly InboxItem[], ok: boolean, trueMs: number): void {
     for (const each of incoming) this.#owed.push({ trueMs, incoming: each })
     if (!ok || this.#owed.length === 0) return
     this.#rows.push(...this.#owed)

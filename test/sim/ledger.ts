@@ -1,4 +1,4 @@
-import { REFERENCE } from '../../src/core/evidence/observe.ts'
+import { REFERENCE_PREFIX } from '../../src/core/evidence/observe.ts'
 import type { Evidence } from '../../src/core/state/features/evidence.ts'
 import type { HostPolicy, Policy } from '../../src/core/state/policy.ts'
 import type { Input } from '../../src/core/state/types.ts'
@@ -121,7 +121,7 @@ export class Ledger {
     const fresh = evidence.filter(({ sentAt }) => {
       return nowMs - sentAt.monoMs <= 2 * policy.intervalMs && sentAt.monoMs >= this.graceFromMs
     })
-    const references = fresh.filter(({ host }) => host.startsWith(REFERENCE))
+    const references = fresh.filter(({ host }) => host.startsWith(REFERENCE_PREFIX))
     this.referencesSaid = references.length === 0 ? undefined : references.some(({ says }) => says === 'life')
     for (const host of policy.hosts) {
       const answers = fresh.filter(({ host: name }) => name === host.name)

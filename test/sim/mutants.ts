@@ -1,5 +1,5 @@
 import type { GuardCode } from '../../src/core/codes.ts'
-import { CODES } from '../../src/core/guards/evaluate.ts'
+import { SINGLE_INSTANCE_CODES } from '../../src/core/guards/evaluate.ts'
 import { ALERT_MUTANTS } from './alert-mutants.ts'
 import { CLUSTER_MUTANTS } from './cluster-mutants.ts'
 import { edit, type Mutant } from './mutant.ts'
@@ -66,7 +66,7 @@ const KEPT: readonly Mutant[] = [
   {
     name: 'expiry abandons a cycle',
     edits: [
-      { file: 'power/requests.ts', from: ' || cyclesFor(draft.state, request.id)', to: '' },
+      { file: 'power/requests.ts', from: ' || hasRunningCycle(draft.state, request.id)', to: '' },
       {
         file: 'power/arbiter.ts',
         from: "endEarly(draft, operation, 'claim-ended', ",
@@ -95,12 +95,12 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'an OFF is sent on a stale probe',
-    edits: edit('operations/turning-off.ts', ' || !lookIsFresh(draft, operation)) return', ') return'),
+    edits: edit('operations/turning-off.ts', ' || !ensureFreshFinalProbe(draft, operation)) return', ') return'),
     first: 'after the device refuses an OFF',
   },
   {
     name: 'the host is not probed while a slow OFF runs',
-    edits: edit(OFF, '  else watchForLife(draft, current)\n', ''),
+    edits: edit(OFF, '  else keepProbingDuringOff(draft, current)\n', ''),
     first: 'a host that comes back while its slow OFF runs',
   },
   {
@@ -124,12 +124,12 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'the identity is not checked at an ON',
-    edits: edit(ON, "  if (leg.identityOk !== true) return issue(draft, operation, index, 'identify')\n", ''),
+    edits: edit(ON, "  if (leg.identityOk !== true) return issueCommand(draft, operation, index, 'identify')\n", ''),
     first: 'a hung host',
   },
   {
     name: 'the identity is not checked at an OFF after a restart',
-    edits: edit(OFF, "  if (leg.identityOk !== true) return issue(draft, operation, index, 'identify')\n", ''),
+    edits: edit(OFF, "  if (leg.identityOk !== true) return issueCommand(draft, operation, index, 'identify')\n", ''),
     first: 'an operator’s cycle that restarts',
   },
   {
@@ -201,7 +201,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'cycles are serialized only per strip',
-    edits: edit('guards/power.ts', 'if (isSettled(operation) && !sharesDevice', 'if (!sharesDevice'),
+    edits: edit('guards/power.ts', 'if (hasFinishedCutting(operation) && !sharesDevice', 'if (!sharesDevice'),
     first: 'two hosts on two strips',
   },
   {
@@ -247,7 +247,7 @@ const KEPT: readonly Mutant[] = [
     name: 'a confirmed OFF cannot land again',
     edits: edit(
       OFF,
-      'offMayLandUntil: later(draft.now, slowestMs(draft, operation.legs[index] as Leg)),',
+      'offMayLandUntil: later(draft.now, slowestCommandMsOf(draft, operation.legs[index] as Leg)),',
       'offMayLandUntil: undefined,',
     ),
     first: 'a duplicated OFF that lands',
@@ -263,7 +263,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'breadcrumbs are ignored',
-    edits: edit('restart.ts', '    else honour(draft, crumb)\n', ''),
+    edits: edit('restart.ts', '    else restoreFromBreadcrumb(draft, crumb)\n', ''),
     first: 'after the database is lost',
   },
   {
@@ -277,7 +277,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'a reply from before the ON ends the boot grace',
-    edits: edit('recovery/recover.ts', '    livesSinceOn(host, record.bootGraceUntil, now) &&\n', ''),
+    edits: edit('recovery/recover.ts', '    hasRepliedSinceOn(host, record.bootGraceUntil, now) &&\n', ''),
     first: 'an operator’s cycle with a short hold',
   },
   {
@@ -294,14 +294,14 @@ const KEPT: readonly Mutant[] = [
     name: 'a stale poll overrules a command’s reading',
     edits: edit(
       'power/outlets.ts',
-      'identityOk === false ? {} : newerThan(before.readings, taken)',
+      'identityOk === false ? {} : dropStaleReadings(before.readings, taken)',
       'identityOk === false ? {} : taken',
     ),
     first: 'a poll that is older',
   },
   {
     name: 'an order that ended with a clock in 1970 lasts for ever',
-    edits: edit('power/requests.ts', ' && !outlasted(draft, request, end)', ''),
+    edits: edit('power/requests.ts', ' && !hasOutlivedDuration(draft, request, end)', ''),
     first: 'an operator’s OFF for two hours lasts',
   },
   {
@@ -357,7 +357,7 @@ const STORY_OF: Partial<Record<GuardCode, string>> = {
  * One mutant per guard, in which that guard never refuses. This ensures that every guard has a story. The guards about
  * other instances are covered in pair/.
  */
-const GUARDLESS: readonly Mutant[] = CODES.map((code) => ({
+const GUARDLESS: readonly Mutant[] = SINGLE_INSTANCE_CODES.map((code) => ({
   name: `no guard ${code}`,
   edits: edit(
     'guards/evaluate.ts',

@@ -1,19 +1,25 @@
-import { REFERENCE } from '../../src/core/evidence/observe.ts'
+import { REFERENCE_PREFIX } from '../../src/core/evidence/observe.ts'
 import { memoized } from '../../src/core/state/derived.ts'
-import type { Evidence, Says } from '../../src/core/state/features/evidence.ts'
+import type { Evidence, ProbeOutcome } from '../../src/core/state/features/evidence.ts'
 import type { Policy } from '../../src/core/state/policy.ts'
 import type { At } from '../../src/core/time.ts'
-import { findHost, type Look, look, lookAtGateway, type World } from '../../src/lab/world/index.ts'
+import {
+  findHost,
+  type SimulatedProbeResult,
+  simulateGatewayProbe,
+  simulateProbe,
+  type World,
+} from '../../src/lab/world/index.ts'
 
 /** A false result for one probe, for all probes of a host, or for all probes. */
 export type Lie = {
   readonly host?: string
   readonly channel?: string
-  readonly says: Says
+  readonly says: ProbeOutcome
   readonly noSuchName?: boolean
 }
 
-const SILENCE: Look = { says: 'silence', proves: 'none' }
+const SILENCE: SimulatedProbeResult = { says: 'silence', proves: 'none' }
 
 /** Returns the probe results of one round, or of an extra probe between rounds. */
 export function probe(
@@ -29,30 +35,30 @@ export function probe(
     if (only !== undefined && !only.includes(host.name)) continue
     const there = findHost(world, host.name)
     for (const { name, proves } of host.channels) {
-      const seen = there === undefined ? SILENCE : look(world, there, name === 'icmp' ? 'icmp' : 'http')
+      const seen = there === undefined ? SILENCE : simulateProbe(world, there, name === 'icmp' ? 'icmp' : 'http')
       evidence.push(evidenceOf(host.name, name, proves, seen, round, lies, at))
     }
   }
   if (only !== undefined) return evidence
   for (const name of referencesOf(policy)) {
-    evidence.push(evidenceOf(name, 'icmp', 'kernel', lookAtGateway(world), round, lies, at))
+    evidence.push(evidenceOf(name, 'icmp', 'kernel', simulateGatewayProbe(world), round, lies, at))
   }
   return evidence
 }
 
 /** The names are computed once, as in the daemon. */
-const referencesOf = memoized(({ references }: Policy) => references.map(({ name }) => `${REFERENCE}${name}`))
+const referencesOf = memoized(({ references }: Policy) => references.map(({ name }) => `${REFERENCE_PREFIX}${name}`))
 
 function evidenceOf(
   host: string,
   channel: string,
   mayProve: 'kernel' | 'userland' | 'none',
-  seen: Look,
+  seen: SimulatedProbeResult,
   round: number,
   lies: readonly Lie[],
   at: At,
 ): Evidence {
-  let { says, proves }: { says: Says; proves: Evidence['proves'] } = seen
+  let { says, proves }: { says: ProbeOutcome; proves: Evidence['proves'] } = seen
   let noSuchName: boolean | undefined
   for (const lie of lies) {
     if (lie.host !== undefined && lie.host !== host) continue

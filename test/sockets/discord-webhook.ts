@@ -1,6 +1,6 @@
-import { Disclosed } from '../../src/config/secret.ts'
+import { InMemorySecret } from '../../src/config/secret.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
-import { DiscordManners, type DiscordOptions } from '../../src/lab/servers/channels/discord.ts'
+import { DiscordEmulator, type DiscordOptions } from '../../src/lab/servers/channels/discord.ts'
 import { schema } from '../../src/notify/discord/driver.ts'
 import { DiscordNotifier } from '../../src/notify/discord/notifier.ts'
 import { sampleMessage } from '../../src/notify/testing/sample-message.ts'
@@ -12,13 +12,13 @@ export const never = new AbortController().signal
 export async function openWebhook(options: DiscordOptions = {}, settings: Record<string, unknown> = {}) {
   let now = 1000
   const clock = () => now
-  const manners = new DiscordManners({
+  const manners = new DiscordEmulator({
     token: 'hunter2-token',
     bucket: { calls: 1000, windowMs: 1000, now: clock },
     ...options,
   })
   const server = await ChannelServer.open(manners)
-  const webhook = new Disclosed(`${server.url}${manners.path}`)
+  const webhook = new InMemorySecret(`${server.url}${manners.path}`)
   const parsed = schema.omit({ webhook: true }).parse(settings)
   const make = () => new DiscordNotifier('ops', { ...parsed, webhook }, clock)
   const notifier = make()

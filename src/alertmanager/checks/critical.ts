@@ -1,10 +1,10 @@
 import { finding } from '../finding.ts'
 import { allMatch } from '../matcher.ts'
-import { type Check, CRITICAL, receiverEntry, waysOf } from '../model.ts'
+import { type Check, CRITICAL, matchingRoutes, receiverEntry } from '../model.ts'
 
 /** Checks that a critical alert is delivered at any time of day. */
-export const criticalIsDelivered: Check = (model) => {
-  const { all, notifying } = waysOf(model, CRITICAL)
+export const checkCriticalDelivery: Check = (model) => {
+  const { all, notifying } = matchingRoutes(model, CRITICAL)
   const [first] = all
   // The check of the root route already reports a missing receiver.
   if (first === undefined || first.receiver === '') return []
@@ -37,7 +37,7 @@ export const criticalIsDelivered: Check = (model) => {
 }
 
 /** Finds inhibit rules without `equal`, which mute their targets everywhere as soon as the source fires anywhere. */
-export const inhibitsEverywhere: Check = ({ inhibitions }) =>
+export const checkInhibitScope: Check = ({ inhibitions }) =>
   inhibitions
     .filter(({ equal }) => equal.length === 0)
     .map(({ entry, target, source }) => {

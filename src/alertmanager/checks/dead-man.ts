@@ -1,16 +1,24 @@
 import { formatDuration } from '../duration.ts'
-import { type Finding, finding } from '../finding.ts'
+import { type AlertmanagerFinding, finding } from '../finding.ts'
 import { allMatch } from '../matcher.ts'
-import { type Check, deadManLabels, integrationsOf, type Model, receiverEntry, WARNING, waysOf } from '../model.ts'
-import { periodMs, type Route, resolve } from '../routes.ts'
+import {
+  type AlertmanagerModel,
+  type Check,
+  deadManLabels,
+  integrationsOf,
+  matchingRoutes,
+  receiverEntry,
+  WARNING,
+} from '../model.ts'
+import { matchRoutes, periodMs, type Route } from '../routes.ts'
 
-const SLOW_MS = 300_000
-const HOPELESS_MS = 3_600_000
+const WARNING_PERIOD_MS = 300_000
+const ERROR_PERIOD_MS = 3_600_000
 
 /** Checks that the always-firing alert is routed to a dead man's switch, which notices when the alert stops. */
-export const deadMansSwitch: Check = (model) => {
+export const checkDeadMansSwitch: Check = (model) => {
   const { options, route, root } = model
-  const ways = waysOf(model, deadManLabels(options))
+  const ways = matchingRoutes(model, deadManLabels(options))
   const [first] = ways.all
   // The check of the root route already reports a missing receiver.
   if (first === undefined || first.receiver === '') return []
@@ -23,11 +31,13 @@ export const deadMansSwitch: Check = (model) => {
       }),
     ]
   }
-  const others = resolve(route, WARNING)
-  return ways.notifying.flatMap((way) => (others.includes(way) ? [shared(model, way)] : ownRoute(model, way)))
+  const others = matchRoutes(route, WARNING)
+  return ways.notifying.flatMap((way) =>
+    others.includes(way) ? [sharedRouteFinding(model, way)] : checkDedicatedRoute(model, way),
+  )
 }
 
-function shared({ options, root }: Model, way: Route): Finding {
+function sharedRouteFinding({ options, root }: AlertmanagerModel, way: Route): AlertmanagerFinding {
   return finding('warning', 'watchdog-shared', receiverEntry(way, root), {
     sentence: `${options.deadMan} goes to ${way.receiver} with everything else, about every ${formatDuration(periodMs(way))}.`,
     why: 'People learn to ignore the repeated message, and will not notice when it stops.',
@@ -35,14 +45,14 @@ function shared({ options, root }: Model, way: Route): Finding {
   })
 }
 
-function ownRoute(model: Model, way: Route): Finding[] {
+function checkDedicatedRoute(model: AlertmanagerModel, way: Route): AlertmanagerFinding[] {
   const { options, root } = model
-  const findings: Finding[] = []
+  const findings: AlertmanagerFinding[] = []
   const everyMs = periodMs(way)
-  if (everyMs > SLOW_MS) {
+  if (everyMs > WARNING_PERIOD_MS) {
     const repeat = way.entry.get('repeat_interval')
     findings.push(
-      finding(everyMs > HOPELESS_MS ? 'error' : 'warning', 'watchdog-slow', repeat.given ? repeat : way.entry, {
+      finding(everyMs > ERROR_PERIOD_MS ? 'error' : 'warning', 'watchdog-slow', repeat.given ? repeat : way.entry, {
         sentence: `${options.deadMan} is sent to ${way.receiver} only about every ${formatDuration(everyMs)}.`,
         why: 'If it stops, that takes even longer to notice.',
         remedy: 'Set group_interval: 30s and repeat_interval: 45s on its route: it is then sent every minute.',
@@ -78,7 +88,7 @@ function ownRoute(model: Model, way: Route): Finding[] {
 }
 
 /** Checks that no other alert can inhibit the always-firing alert. */
-export const deadManInhibited: Check = ({ inhibitions, options }) =>
+export const checkDeadManInhibition: Check = ({ inhibitions, options }) =>
   inhibitions
     .filter(({ target, source }) => {
       const labels = deadManLabels(options)

@@ -1,28 +1,29 @@
-import { type Finding, finding } from '../finding.ts'
-import { REFUSED } from '../grammar/notes.ts'
+import { type AlertmanagerFinding, finding } from '../finding.ts'
+import { FILE_REJECTED } from '../grammar/notes.ts'
 import type { Check } from '../model.ts'
 import type { Receiver } from '../receivers.ts'
-import { everyRoute } from '../routes.ts'
+import { flattenRoutes } from '../routes.ts'
 
 /** Checks that every route refers to a receiver that exists. */
-export const receiversOfRoutes: Check = ({ route, receivers }) => {
+export const checkRouteReceivers: Check = ({ route, receivers }) => {
   const names = new Set(receivers.map(({ name }) => name))
-  return everyRoute(route).flatMap(({ entry }) => {
+  return flattenRoutes(route).flatMap(({ entry }) => {
     const receiver = entry.get('receiver')
     const name = receiver.text()
-    if (receiver.value === null) return [unquotedNull(receiver.path.length > 2 ? 'the route above' : 'nothing', entry)]
+    if (receiver.value === null)
+      return [unquotedNullFinding(receiver.path.length > 2 ? 'the route above' : 'nothing', entry)]
     if (name === undefined || name === '' || names.has(name)) return []
     return [
       finding('error', 'receiver-undefined', receiver, {
         sentence: `There is no receiver ${name}.`,
-        why: REFUSED,
+        why: FILE_REJECTED,
         remedy: 'Define it in `receivers`, or name one of those.',
       }),
     ]
   })
 }
 
-function unquotedNull(inherited: string, entry: Parameters<typeof finding>[2]): Finding {
+function unquotedNullFinding(inherited: string, entry: Parameters<typeof finding>[2]): AlertmanagerFinding {
   return finding('warning', 'receiver-null', entry.get('receiver'), {
     sentence: 'The receiver null without quotes is not a receiver.',
     why: `YAML reads it as an empty value, so the route inherits its receiver from ${inherited}.`,
@@ -31,35 +32,35 @@ function unquotedNull(inherited: string, entry: Parameters<typeof finding>[2]): 
 }
 
 /** Checks that every receiver has a unique name, at least one integration and a route that uses it. */
-export const receiversThemselves: Check = ({ route, receivers }) => {
-  const used = everyRoute(route)
+export const checkReceivers: Check = ({ route, receivers }) => {
+  const used = flattenRoutes(route)
   return receivers.flatMap((receiver, index) => {
     // The grammar check already reports a receiver that is not a map.
-    if (receiver.name === '') return receiver.entry.isMap ? [unnamed(receiver)] : []
-    if (receivers.findIndex(({ name }) => name === receiver.name) !== index) return [twice(receiver)]
+    if (receiver.name === '') return receiver.entry.isMap ? [unnamedReceiverFinding(receiver)] : []
+    if (receivers.findIndex(({ name }) => name === receiver.name) !== index) return [duplicateReceiverFinding(receiver)]
     const routes = used.filter((one) => one.receiver === receiver.name)
-    if (routes.length === 0) return route.entry.isMap ? [unused(receiver)] : []
-    return receiver.integrations.length > 0 ? [] : [empty(receiver, routes.length)]
+    if (routes.length === 0) return route.entry.isMap ? [unusedReceiverFinding(receiver)] : []
+    return receiver.integrations.length > 0 ? [] : [emptyReceiverFinding(receiver, routes.length)]
   })
 }
 
-function unnamed({ entry }: Receiver): Finding {
+function unnamedReceiverFinding({ entry }: Receiver): AlertmanagerFinding {
   return finding('error', 'receiver-unnamed', entry, {
     sentence: 'A receiver has no name.',
-    why: REFUSED,
+    why: FILE_REJECTED,
     remedy: 'Name it. The word null is a name only in quotes: name: "null".',
   })
 }
 
-function twice({ entry, name }: Receiver): Finding {
+function duplicateReceiverFinding({ entry, name }: Receiver): AlertmanagerFinding {
   return finding('error', 'receiver-twice', entry.get('name'), {
     sentence: `There are two receivers called ${name}.`,
-    why: REFUSED,
+    why: FILE_REJECTED,
     remedy: 'Merge their integrations into one receiver.',
   })
 }
 
-function unused({ entry, name }: Receiver): Finding {
+function unusedReceiverFinding({ entry, name }: Receiver): AlertmanagerFinding {
   return finding('warning', 'receiver-unused', entry.get('name'), {
     sentence: `No route leads to the receiver ${name}.`,
     why: 'It never sends a notification.',
@@ -67,7 +68,7 @@ function unused({ entry, name }: Receiver): Finding {
   })
 }
 
-function empty({ entry, name }: Receiver, routes: number): Finding {
+function emptyReceiverFinding({ entry, name }: Receiver, routes: number): AlertmanagerFinding {
   return finding('note', 'receiver-empty', entry.get('name'), {
     sentence: `The receiver ${name} notifies nobody, and ${routes === 1 ? 'one route leads' : `${routes} routes lead`} to it.`,
     why: 'Alerts that are routed there are silently dropped.',

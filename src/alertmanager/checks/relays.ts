@@ -1,24 +1,24 @@
-import { hookAddress, hostOf, isHook, looksBalanced, shownAddress } from '../address.ts'
-import { type Finding, finding } from '../finding.ts'
-import { type Check, CRITICAL, deadManLabels, type Model, WARNING } from '../model.ts'
+import { hookAddress, hostOf, isRelayHookUrl, looksLikeLoadBalancer, redactedUrl } from '../address.ts'
+import { type AlertmanagerFinding, finding } from '../finding.ts'
+import { type AlertmanagerModel, type Check, CRITICAL, deadManLabels, WARNING } from '../model.ts'
 import { addressEntry, type Webhook } from '../receivers.ts'
-import { resolve } from '../routes.ts'
+import { matchRoutes } from '../routes.ts'
 
 /** Reports whether a webhook posts to a relay, judging by its path or by the list of known relay hosts. */
-export function postsToRelay({ options }: Pick<Model, 'options'>, { url }: Webhook): boolean {
-  return url !== undefined && (isHook(url) || options.relays.some((relay) => hostOf(relay) === hostOf(url)))
+export function postsToRelay({ options }: Pick<AlertmanagerModel, 'options'>, { url }: Webhook): boolean {
+  return url !== undefined && (isRelayHookUrl(url) || options.relays.some((relay) => hostOf(relay) === hostOf(url)))
 }
 
 /**
  * Checks that every alert goes to two relays. Each needs its own entry, because Alertmanager tracks delivery per entry.
  */
-export const twoRelays: Check = (model) => {
+export const checkRelayRedundancy: Check = (model) => {
   const { receivers, root, webhooks, options } = model
   const relayed = receivers.flatMap((receiver) => {
     const hooks = webhooks.filter((hook) => hook.receiver === receiver && postsToRelay(model, hook))
     return hooks.length === 0 ? [] : [hooks]
   })
-  if (relayed.length === 0) return Array.isArray(root.get('receivers').value) ? [none(model)] : []
+  if (relayed.length === 0) return Array.isArray(root.get('receivers').value) ? [noRelayFinding(model)] : []
   const missing = options.relays.filter((relay) => !webhooks.some(({ url = '' }) => hostOf(url) === hostOf(relay)))
   const absent = missing.map((relay) =>
     finding(
@@ -26,46 +26,53 @@ export const twoRelays: Check = (model) => {
       'no-relay',
       root.get('receivers'),
       {
-        sentence: `No receiver posts to ${shownAddress(hookAddress(relay))}.`,
+        sentence: `No receiver posts to ${redactedUrl(hookAddress(relay))}.`,
         why: 'This relay gets no alerts from this Alertmanager.',
         remedy: 'Add an entry for it to `webhook_configs`, next to the entry for the other relay.',
       },
       'key',
     ),
   )
-  return [...relayed.filter((hooks) => hosts(hooks).size === 1 && !joined(model, hooks)).map(single), ...absent]
+  return [
+    ...relayed
+      .filter((hooks) => distinctHosts(hooks).size === 1 && !reachesSecondRelay(model, hooks))
+      .map(singleRelayFinding),
+    ...absent,
+  ]
 }
 
 /** Reports whether the same alerts reach a second relay through another receiver, as `continue: true` allows. */
-function joined(model: Model, hooks: readonly Webhook[]): boolean {
+function reachesSecondRelay(model: AlertmanagerModel, hooks: readonly Webhook[]): boolean {
   const ways = [deadManLabels(model.options), CRITICAL, WARNING]
-    .map((labels) => resolve(model.route, labels).map(({ receiver }) => receiver))
+    .map((labels) => matchRoutes(model.route, labels).map(({ receiver }) => receiver))
     .filter((receivers) => hooks.some(({ receiver }) => receivers.includes(receiver.name)))
   const relays = model.webhooks.filter((hook) => postsToRelay(model, hook))
   return (
     ways.length > 0 &&
-    ways.every((receivers) => hosts(relays.filter(({ receiver }) => receivers.includes(receiver.name))).size > 1)
+    ways.every(
+      (receivers) => distinctHosts(relays.filter(({ receiver }) => receivers.includes(receiver.name))).size > 1,
+    )
   )
 }
 
-function hosts(hooks: readonly Webhook[]): ReadonlySet<string> {
+function distinctHosts(hooks: readonly Webhook[]): ReadonlySet<string> {
   return new Set(hooks.map(({ url = '' }) => hostOf(url)))
 }
 
-function single(hooks: readonly Webhook[]): Finding {
+function singleRelayFinding(hooks: readonly Webhook[]): AlertmanagerFinding {
   const [hook] = hooks as readonly [Webhook, ...Webhook[]]
   const url = hook.url ?? ''
   const twice = hooks.length > 1 ? ', with more than one entry' : ''
   return finding('warning', 'one-relay', addressEntry(hook), {
-    sentence: `The receiver ${hook.receiver.name} posts to one relay only, ${shownAddress(url)}${twice}.`,
-    why: looksBalanced(url)
+    sentence: `The receiver ${hook.receiver.name} posts to one relay only, ${redactedUrl(url)}${twice}.`,
+    why: looksLikeLoadBalancer(url)
       ? 'It looks like a load balancer: each alert reaches only one relay, and is lost if that relay fails.'
       : 'While that relay is down, nobody is notified, and alerts that fire and resolve in the meantime are lost.',
     remedy: 'Run a second relay elsewhere, and give each its own entry. The relays agree on which one notifies.',
   })
 }
 
-function none({ root, options }: Model): Finding {
+function noRelayFinding({ root, options }: AlertmanagerModel): AlertmanagerFinding {
   const wanted = options.relays.length > 0
   return finding(
     wanted ? 'warning' : 'note',

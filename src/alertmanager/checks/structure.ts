@@ -1,41 +1,46 @@
-import type { Entry } from '../entry.ts'
-import { type Finding, finding } from '../finding.ts'
-import { REFUSED } from '../grammar/notes.ts'
+import type { YamlEntry } from '../entry.ts'
+import { type AlertmanagerFinding, finding } from '../finding.ts'
+import { FILE_REJECTED } from '../grammar/notes.ts'
 import type { Check } from '../model.ts'
-import { everyRoute, type Route } from '../routes.ts'
+import { flattenRoutes, type Route } from '../routes.ts'
 
 /** Checks Alertmanager's requirements for the root route. */
-export const rootRoute: Check = ({ route }) => {
+export const checkRootRoute: Check = ({ route }) => {
   if (!route.entry.isMap) return []
-  const findings: Finding[] = []
-  const say = (entry: Entry, sentence: string, remedy: string) =>
-    findings.push(finding('error', 'root-invalid', entry, { sentence, why: REFUSED, remedy }))
+  const findings: AlertmanagerFinding[] = []
+  const reportError = (entry: YamlEntry, sentence: string, remedy: string) =>
+    findings.push(finding('error', 'root-invalid', entry, { sentence, why: FILE_REJECTED, remedy }))
   if (route.receiver === '') {
-    say(
+    reportError(
       route.entry,
       'The root route has no receiver.',
       'Set a default receiver for the alerts that no other route matches.',
     )
   }
   if (route.matchers.length > 0) {
-    say(
+    reportError(
       route.entry,
       'The root route has matchers.',
       'Move them to a child route. The root route must match every alert.',
     )
   }
   if (route.goOn)
-    say(route.entry.get('continue'), 'The root route sets `continue`.', 'Remove it. The root route has no siblings.')
+    reportError(
+      route.entry.get('continue'),
+      'The root route sets `continue`.',
+      'Remove it. The root route has no siblings.',
+    )
   for (const key of ['mute_time_intervals', 'active_time_intervals']) {
     const entry = route.entry.get(key)
-    if (entry.items().length > 0) say(entry, 'The root route has time intervals.', 'Move them to a child route.')
+    if (entry.items().length > 0)
+      reportError(entry, 'The root route has time intervals.', 'Move them to a child route.')
   }
   return findings
 }
 
 /** Finds routes that are unreachable because an earlier sibling matches everything and does not continue. */
-export const unreachedRoutes: Check = ({ route }) =>
-  everyRoute(route).flatMap(({ routes }) => {
+export const checkUnreachableRoutes: Check = ({ route }) =>
+  flattenRoutes(route).flatMap(({ routes }) => {
     const catchAll = routes.findIndex((child) => child.matchers.length === 0 && !child.goOn)
     const unreached = catchAll < 0 ? [] : routes.slice(catchAll + 1)
     return unreached.map(({ entry }) =>
@@ -48,44 +53,44 @@ export const unreachedRoutes: Check = ({ route }) =>
   })
 
 /** Checks that time intervals have unique names and that routes refer only to intervals that are defined. */
-export const timeIntervals: Check = ({ root, route }) => {
+export const checkTimeIntervals: Check = ({ root, route }) => {
   const names = ['mute_time_intervals', 'time_intervals']
     .flatMap((key) => root.get(key).items())
     .map((entry) => entry.get('name'))
     .filter((entry) => (entry.text() ?? '') !== '')
   const known = new Set(names.map((entry) => entry.text()))
   const twice = names.filter((entry, index) => names.slice(0, index).some((other) => other.text() === entry.text()))
-  return [...twice.map(intervalTwice), ...undefinedIntervals(route, known)]
+  return [...twice.map(duplicateIntervalFinding), ...undefinedIntervals(route, known)]
 }
 
-function intervalTwice(entry: Entry): Finding {
+function duplicateIntervalFinding(entry: YamlEntry): AlertmanagerFinding {
   return finding('error', 'time-interval-twice', entry, {
     sentence: `There are two time intervals called ${entry.text()}.`,
-    why: REFUSED,
+    why: FILE_REJECTED,
     remedy: 'Merge their times into one interval.',
   })
 }
 
-function undefinedIntervals(route: Route, known: ReadonlySet<string | undefined>): Finding[] {
-  return everyRoute(route)
+function undefinedIntervals(route: Route, known: ReadonlySet<string | undefined>): AlertmanagerFinding[] {
+  return flattenRoutes(route)
     .flatMap(intervalNames)
     .filter((entry) => !known.has(entry.text()))
     .map((entry) =>
       finding('error', 'time-interval-undefined', entry, {
         sentence: `There is no time interval ${entry.text() ?? 'of this name'}.`,
-        why: REFUSED,
+        why: FILE_REJECTED,
         remedy: 'Define it in `time_intervals`.',
       }),
     )
 }
 
-function intervalNames({ entry }: Route): Entry[] {
+function intervalNames({ entry }: Route): YamlEntry[] {
   return ['mute_time_intervals', 'active_time_intervals'].flatMap((key) => entry.get(key).items())
 }
 
 /** Finds routes whose `repeat_interval` equals `group_interval`. They repeat only every second interval. */
-export const repeatEqualsGroup: Check = ({ route }) =>
-  everyRoute(route)
+export const checkRepeatInterval: Check = ({ route }) =>
+  flattenRoutes(route)
     .filter(({ entry }) => entry.get('repeat_interval').given || entry.get('group_interval').given)
     .filter(({ repeatIntervalMs, groupIntervalMs }) => repeatIntervalMs === groupIntervalMs)
     .map(({ entry }) => {

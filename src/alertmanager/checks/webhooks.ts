@@ -1,14 +1,14 @@
-import { type Deaf, deafAddress, redirectSuspicion, shownAddress } from '../address.ts'
-import { type Finding, finding } from '../finding.ts'
+import { findIncompatibleService, type IncompatibleService, likelyRedirectReason, redactedUrl } from '../address.ts'
+import { type AlertmanagerFinding, finding } from '../finding.ts'
 import { isTemplated } from '../go/template.ts'
 import { allMatch } from '../matcher.ts'
-import { type Check, type Model, WARNING } from '../model.ts'
+import { type AlertmanagerModel, type Check, WARNING } from '../model.ts'
 import { addressEntry, type Receiver, type Webhook } from '../receivers.ts'
-import { everyRoute, resolve } from '../routes.ts'
+import { flattenRoutes, matchRoutes } from '../routes.ts'
 import { postsToRelay } from './relays.ts'
 
 /** Checks that integrations are notified when an alert is resolved. */
-export const sendResolved: Check = (model) =>
+export const checkSendResolved: Check = (model) =>
   model.receivers.flatMap((receiver) =>
     receiver.integrations
       .filter(({ entry }) => entry.get('send_resolved').flag() === false)
@@ -34,9 +34,9 @@ export const sendResolved: Check = (model) =>
   )
 
 /** Reports whether the receiver serves only as a dead man's switch, which does not need resolved notifications. */
-function onlyForDeadMan({ route, options }: Model, receiver: Receiver): boolean {
-  const routes = everyRoute(route).filter((one) => one.receiver === receiver.name)
-  const others = resolve(route, WARNING)
+function onlyForDeadMan({ route, options }: AlertmanagerModel, receiver: Receiver): boolean {
+  const routes = flattenRoutes(route).filter((one) => one.receiver === receiver.name)
+  const others = matchRoutes(route, WARNING)
   return (
     routes.length > 0 &&
     routes.every(
@@ -49,7 +49,7 @@ function onlyForDeadMan({ route, options }: Model, receiver: Receiver): boolean 
 }
 
 /** Checks that `max_alerts` does not drop alerts from a notification. */
-export const truncation: Check = (model) =>
+export const checkTruncation: Check = (model) =>
   model.webhooks
     .filter(({ entry }) => Number(entry.get('max_alerts').text() ?? 0) > 0)
     .map((hook) => {
@@ -68,18 +68,18 @@ export const truncation: Check = (model) =>
     })
 
 /** Finds webhook URLs that do not accept notifications or are likely to respond with a redirect. */
-export const addresses: Check = ({ webhooks }) =>
+export const checkWebhookUrls: Check = ({ webhooks }) =>
   webhooks.flatMap((hook) => {
     const { url } = hook
     if (url === undefined || !URL.canParse(url) || !/^https?:\/\//i.test(url) || isTemplated(url)) return []
-    const deaf = deafAddress(url)
-    if (deaf !== undefined) return [takesNone(hook, deaf)]
-    const suspicion = redirectSuspicion(url)
+    const deaf = findIncompatibleService(url)
+    if (deaf !== undefined) return [incompatibleServiceFinding(hook, deaf)]
+    const suspicion = likelyRedirectReason(url)
     if (suspicion === undefined) return []
     const follows = hook.httpConfig.get('follow_redirects').flag() !== false
     return [
       finding('warning', 'url-may-redirect', addressEntry(hook), {
-        sentence: `${shownAddress(url)} may respond with a redirect: ${suspicion}.`,
+        sentence: `${redactedUrl(url)} may respond with a redirect: ${suspicion}.`,
         why: follows
           ? 'Alertmanager follows it, and most redirects (301, 302, 303) turn the POST into an empty GET that counts as delivered: the alert is lost without notice.'
           : 'Alertmanager does not follow it: every notification fails.',
@@ -88,7 +88,10 @@ export const addresses: Check = ({ webhooks }) =>
     ]
   })
 
-function takesNone({ entry, receiver }: Webhook, { what, answer, remedy }: Deaf): Finding {
+function incompatibleServiceFinding(
+  { entry, receiver }: Webhook,
+  { what, answer, remedy }: IncompatibleService,
+): AlertmanagerFinding {
   return finding('error', 'url-takes-none', entry.get('url'), {
     sentence: `A webhook of ${receiver.name} posts to ${what}.`,
     why: `${answer}: nobody is notified.`,
@@ -97,7 +100,7 @@ function takesNone({ entry, receiver }: Webhook, { what, answer, remedy }: Deaf)
 }
 
 /** Checks that a redirect causes a visible error. By default, Alertmanager follows redirects. */
-export const redirectsFollowed: Check = (model) =>
+export const checkFollowRedirects: Check = (model) =>
   model.webhooks.flatMap((hook) => {
     const follow = hook.httpConfig.get('follow_redirects')
     const flag = follow.flag()

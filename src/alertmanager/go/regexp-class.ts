@@ -1,12 +1,12 @@
 /** Thrown for a regular expression that is not valid in Go. The message gives the reason. */
-export class NoRegExp extends Error {}
+export class InvalidRegExpError extends Error {}
 
 /** A fragment of JavaScript regular expression, and the length of the Go source that it was translated from. */
-export type Part = { readonly text: string; readonly length: number }
+export type RegExpFragment = { readonly text: string; readonly length: number }
 
 /** In Go, `\s` excludes the vertical tab, and `\w` and `\d` match only ASCII. */
-const PERL: Readonly<Record<string, string>> = { d: '0-9', s: '\\t\\n\\f\\r\\x20', w: '0-9A-Za-z_' }
-const POSIX: Readonly<Record<string, string>> = {
+const PERL_CLASSES: Readonly<Record<string, string>> = { d: '0-9', s: '\\t\\n\\f\\r\\x20', w: '0-9A-Za-z_' }
+const POSIX_CLASSES: Readonly<Record<string, string>> = {
   alnum: '0-9A-Za-z',
   alpha: 'A-Za-z',
   ascii: '\\x00-\\x7F',
@@ -25,7 +25,7 @@ const POSIX: Readonly<Record<string, string>> = {
 const CONTROLS: Readonly<Record<string, number>> = { a: 7, f: 12, n: 10, r: 13, t: 9, v: 11 }
 
 /** Escapes a literal character so that it is valid both inside and outside a character class. */
-export function escaped(codePoint: number): string {
+export function escapeCodePoint(codePoint: number): string {
   return `\\u{${codePoint.toString(16)}}`
 }
 
@@ -34,13 +34,13 @@ export function isClassEscape(text: string): boolean {
 }
 
 /** Translates a character class. `source` starts after the `[`, and the length includes the closing bracket. */
-export function characterClass(source: string): Part {
+export function characterClass(source: string): RegExpFragment {
   const negated = source.startsWith('^')
   let at = negated ? 1 : 0
   let text = ''
   const first = at
   while (!(source.startsWith(']', at) && at > first)) {
-    if (at >= source.length) throw new NoRegExp('a bracket is not closed')
+    if (at >= source.length) throw new InvalidRegExpError('a bracket is not closed')
     const rest = source.slice(at)
     const named = posixClass(rest) ?? (/^\\[dDsSwWpP]/.test(rest) ? classOfEscape(rest.slice(1), 1) : undefined)
     if (named !== undefined) {
@@ -48,30 +48,30 @@ export function characterClass(source: string): Part {
       at += named.length
       continue
     }
-    const from = oneOf(rest)
+    const from = parseClassCharacter(rest)
     at += from.length
     const isRange = source.startsWith('-', at) && source.length > at + 1 && source[at + 1] !== ']'
-    const to = isRange ? oneOf(source.slice(at + 1)) : from
+    const to = isRange ? parseClassCharacter(source.slice(at + 1)) : from
     if (isRange) at += 1 + to.length
-    if (to.codePoint < from.codePoint) throw new NoRegExp('a character range is reversed')
-    text += `${escaped(from.codePoint)}-${escaped(to.codePoint)}`
+    if (to.codePoint < from.codePoint) throw new InvalidRegExpError('a character range is reversed')
+    text += `${escapeCodePoint(from.codePoint)}-${escapeCodePoint(to.codePoint)}`
   }
   return { text: `[${negated ? '^' : ''}${text}]`, length: at + 1 }
 }
 
-function posixClass(rest: string): Part | undefined {
+function posixClass(rest: string): RegExpFragment | undefined {
   const end = rest.startsWith('[:') ? rest.indexOf(':]', 2) : -1
   if (end < 0) return undefined
   const name = rest.slice(2, end)
-  const characters = POSIX[name.replace(/^\^/, '')]
-  if (characters === undefined) throw new NoRegExp('a class such as [:alpha:] has an unknown name')
+  const characters = POSIX_CLASSES[name.replace(/^\^/, '')]
+  if (characters === undefined) throw new InvalidRegExpError('a class such as [:alpha:] has an unknown name')
   return { text: name.startsWith('^') ? `^${characters}` : characters, length: end + 2 }
 }
 
-function oneOf(rest: string): { readonly codePoint: number; readonly length: number } {
-  if (rest === '') throw new NoRegExp('a bracket is not closed')
+function parseClassCharacter(rest: string): { readonly codePoint: number; readonly length: number } {
+  if (rest === '') throw new InvalidRegExpError('a bracket is not closed')
   if (rest.startsWith('\\')) {
-    const { codePoint, length } = characterOf(rest.slice(1))
+    const { codePoint, length } = parseEscapedCharacter(rest.slice(1))
     return { codePoint, length: length + 1 }
   }
   const codePoint = rest.codePointAt(0) as number
@@ -82,9 +82,9 @@ function oneOf(rest: string): { readonly codePoint: number; readonly length: num
  * Translates the text after a backslash into a class without brackets or a single character. `before` is added to the
  * length.
  */
-export function classOfEscape(rest: string, before = 0): Part {
+export function classOfEscape(rest: string, before = 0): RegExpFragment {
   const letter = rest[0] ?? ''
-  const perl = /^[dsw]$/i.test(letter) ? PERL[letter.toLowerCase()] : undefined
+  const perl = /^[dsw]$/i.test(letter) ? PERL_CLASSES[letter.toLowerCase()] : undefined
   if (perl !== undefined) {
     return { text: letter === letter.toLowerCase() ? perl : `^${perl}`, length: 1 + before }
   }
@@ -92,12 +92,12 @@ export function classOfEscape(rest: string, before = 0): Part {
     const { text, length } = unicodeClass(rest)
     return { text, length: length + before }
   }
-  const { codePoint, length } = characterOf(rest)
-  return { text: escaped(codePoint), length: length + before }
+  const { codePoint, length } = parseEscapedCharacter(rest)
+  return { text: escapeCodePoint(codePoint), length: length + before }
 }
 
 /** Translates a general category (one or two letters) or a script, such as `pL`, `p{Greek}` or `P{^Lu}`. */
-function unicodeClass(rest: string): Part {
+function unicodeClass(rest: string): RegExpFragment {
   const found = /^[pP](?:\{(\^?)([^}]*)\}|([^{]))/u.exec(rest)
   const name = found?.[2] ?? found?.[3] ?? ''
   const negated = (rest[0] === 'P') !== (found?.[1] === '^')
@@ -105,7 +105,7 @@ function unicodeClass(rest: string): Part {
   if (name === 'Any') return { text: negated ? '^\\u{0}-\\u{10ffff}' : '\\u{0}-\\u{10ffff}', length }
   const property = name.length <= 2 ? `gc=${name}` : `sc=${name}`
   if (!/^\w+$/.test(name) || !isProperty(property)) {
-    throw new NoRegExp('a class such as \\p{Greek} has an unknown name')
+    throw new InvalidRegExpError('a class such as \\p{Greek} has an unknown name')
   }
   return { text: `\\${negated ? 'P' : 'p'}{${property}}`, length }
 }
@@ -122,8 +122,8 @@ function isProperty(property: string): boolean {
  * Parses an escaped character such as `x41`, `x{1F525}`, `012`, `n` or `.`. A single digit is rejected as a
  * backreference.
  */
-function characterOf(rest: string): { readonly codePoint: number; readonly length: number } {
-  if (rest === '') throw new NoRegExp('it ends with a backslash')
+function parseEscapedCharacter(rest: string): { readonly codePoint: number; readonly length: number } {
+  if (rest === '') throw new InvalidRegExpError('it ends with a backslash')
   const octal = /^(?:0[0-7]{0,2}|[1-7][0-7]{1,2})/.exec(rest)?.[0]
   if (octal !== undefined) return { codePoint: Number.parseInt(octal, 8), length: octal.length }
   const [hex, inBraces, pair] = /^x(?:\{([0-9A-Fa-f]+)\}|([0-9A-Fa-f]{2}))/.exec(rest) ?? []
@@ -134,6 +134,6 @@ function characterOf(rest: string): { readonly codePoint: number; readonly lengt
   const letter = rest[0] as string
   const control = CONTROLS[letter]
   if (control !== undefined) return { codePoint: control, length: 1 }
-  if (letter > '\x7f' || /[0-9A-Za-z]/.test(letter)) throw new NoRegExp(`\\${letter} is not supported`)
+  if (letter > '\x7f' || /[0-9A-Za-z]/.test(letter)) throw new InvalidRegExpError(`\\${letter} is not supported`)
   return { codePoint: letter.charCodeAt(0), length: 1 }
 }

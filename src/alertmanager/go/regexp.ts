@@ -1,5 +1,5 @@
 import type { Result } from '../../core/result.ts'
-import { characterClass, classOfEscape, escaped, isClassEscape, NoRegExp } from './regexp-class.ts'
+import { characterClass, classOfEscape, escapeCodePoint, InvalidRegExpError, isClassEscape } from './regexp-class.ts'
 
 /**
  * A translated Go regular expression. `test` is undefined if Go accepts the expression but it cannot be translated.
@@ -19,19 +19,19 @@ const TEXT_END = '(?![\\s\\S])'
  * `syntax.Perl`) and translates piece by piece, because JavaScript accepts syntax that Go rejects, such as look-ahead.
  */
 export function goRegExp(source: string): GoRegExp {
-  const reader = new Reader(`^(?:${source})$`)
+  const reader = new GoRegExpParser(`^(?:${source})$`)
   try {
     const body = reader.whole()
-    const expression = reader.strange ? undefined : compiled(body)
+    const expression = reader.strange ? undefined : tryCompile(body)
     return { ok: true, since: reader.since, test: expression && ((text) => expression.test(text)) }
   } catch (error) {
-    if (error instanceof NoRegExp) return { ok: false, sentence: error.message }
+    if (error instanceof InvalidRegExpError) return { ok: false, sentence: error.message }
     if (error instanceof RangeError) return { ok: false, sentence: 'it is nested too deeply' }
     throw error
   }
 }
 
-function compiled(body: string): RegExp | undefined {
+function tryCompile(body: string): RegExp | undefined {
   try {
     return new RegExp(body, 'v')
   } catch {
@@ -43,7 +43,7 @@ type Flags = { readonly i: boolean; readonly m: boolean; readonly s: boolean }
 /** An expression that can be repeated. `times` is the product of the repetition counts nested in it. */
 type Piece = { readonly text: string; readonly times: number }
 
-class Reader {
+class GoRegExpParser {
   /** The first Alertmanager version that accepts the whole expression. */
   since: string | undefined
   /** Whether the expression uses syntax that Go accepts but this parser does not translate. */
@@ -59,32 +59,32 @@ class Reader {
 
   whole(): string {
     const { text } = this.#alternatives({ i: false, m: false, s: false })
-    if (this.#at < this.#source.length) throw new NoRegExp('a closing parenthesis has no opening one')
+    if (this.#at < this.#source.length) throw new InvalidRegExpError('a closing parenthesis has no opening one')
     return text
   }
 
   /** Parses alternatives up to the end of the source or the closing parenthesis. */
   #alternatives(given: Flags): Piece {
-    if (++this.#depth > MAX_DEPTH) throw new NoRegExp('it is nested too deeply')
+    if (++this.#depth > MAX_DEPTH) throw new InvalidRegExpError('it is nested too deeply')
     let flags = given
     const ways: Piece[][] = [[]]
     let repeated = false
-    while (this.#at < this.#source.length && !this.#sees(')')) {
+    while (this.#at < this.#source.length && !this.#peek(')')) {
       const pieces = ways.at(-1) as Piece[]
-      if (this.#takes('|')) {
+      if (this.#consume('|')) {
         ways.push([])
         repeated = false
         continue
       }
       const repetition = this.#repetition()
       if (repetition !== undefined) {
-        if (repeated) throw new NoRegExp('a repetition is repeated')
+        if (repeated) throw new InvalidRegExpError('a repetition is repeated')
         pieces.push(this.#repeat(pieces.pop(), repetition))
         repeated = true
         continue
       }
       repeated = false
-      const set = this.#flagsAlone(flags)
+      const set = this.#flagGroup(flags)
       if (set === undefined) pieces.push(...this.#pieces(flags))
       else {
         flags = set
@@ -102,30 +102,31 @@ class Reader {
     if (found === null) return undefined
     const [text, from, comma, to] = found
     this.#at += text.length
-    const lazy = this.#takes('?') ? '?' : ''
+    const lazy = this.#consume('?') ? '?' : ''
     if (from === undefined) return { text: text + lazy, maxTimes: 1 }
     const [min, max] = [Number(from), comma === undefined ? Number(from) : Number(to ?? from)]
-    if (min > MAX_REPEAT || max > MAX_REPEAT || min > max) throw new NoRegExp(`${text} is not a valid repetition`)
+    if (min > MAX_REPEAT || max > MAX_REPEAT || min > max)
+      throw new InvalidRegExpError(`${text} is not a valid repetition`)
     return { text: text + lazy, maxTimes: Math.max(1, max) }
   }
 
   #repeat(piece: Piece | undefined, { text, maxTimes }: { readonly text: string; readonly maxTimes: number }): Piece {
-    if (piece === undefined) throw new NoRegExp(`there is nothing before ${text} to repeat`)
+    if (piece === undefined) throw new InvalidRegExpError(`there is nothing before ${text} to repeat`)
     const times = piece.times * maxTimes
-    if (maxTimes > 1 && times > MAX_REPEAT) throw new NoRegExp('its repetitions multiply to more than 1000')
+    if (maxTimes > 1 && times > MAX_REPEAT) throw new InvalidRegExpError('its repetitions multiply to more than 1000')
     return { text: `(?:${piece.text})${text}`, times }
   }
 
   /** Parses a bare flag group such as `(?i)`, which applies to the rest of the enclosing group. */
-  #flagsAlone(flags: Flags): Flags | undefined {
+  #flagGroup(flags: Flags): Flags | undefined {
     const found = /^\(\?([imsU]*)(?:(-)([imsU]+))?\)/.exec(this.#rest())
     if (found === null) return undefined
     this.#at += found[0].length
-    return changed(flags, found[1], found[3])
+    return applyFlags(flags, found[1], found[3])
   }
 
   #pieces(flags: Flags): Piece[] {
-    if (this.#sees('(')) return [this.#group(flags)]
+    if (this.#peek('(')) return [this.#group(flags)]
     const one = (text: string) => [{ text: flags.i ? `(?i:${text})` : text, times: 1 }]
     const next = this.#next()
     if (next === '.') return one(flags.s ? '[\\s\\S]' : '[^\\n]')
@@ -136,21 +137,21 @@ class Reader {
       this.#at += length
       return one(text)
     }
-    if (next !== '\\') return one(escaped(next.codePointAt(0) as number))
+    if (next !== '\\') return one(escapeCodePoint(next.codePointAt(0) as number))
     return this.#backslash(one)
   }
 
   #backslash(one: (text: string) => Piece[]): Piece[] {
-    if (this.#takes('A')) return one(TEXT_START)
-    if (this.#takes('z')) return one(TEXT_END)
+    if (this.#consume('A')) return one(TEXT_START)
+    if (this.#consume('z')) return one(TEXT_END)
     // In Go, word boundaries consider only ASCII letters. JavaScript's `i` flag would add other letters.
-    if (this.#takes('b')) return [{ text: '\\b', times: 1 }]
-    if (this.#takes('B')) return [{ text: '\\B', times: 1 }]
-    if (this.#takes('Q')) {
+    if (this.#consume('b')) return [{ text: '\\b', times: 1 }]
+    if (this.#consume('B')) return [{ text: '\\B', times: 1 }]
+    if (this.#consume('Q')) {
       const end = this.#source.indexOf('\\E', this.#at)
       const literal = this.#source.slice(this.#at, end < 0 ? undefined : end)
       this.#at = end < 0 ? this.#source.length : end + 2
-      return [...literal].flatMap((character) => one(escaped(character.codePointAt(0) as number)))
+      return [...literal].flatMap((character) => one(escapeCodePoint(character.codePointAt(0) as number)))
     }
     const { text, length } = classOfEscape(this.#rest())
     this.#at += length
@@ -161,17 +162,17 @@ class Reader {
     const opening = /^\((?:\?(?:(P)?<([^>]*)>|([imsU]*)(?:(-)([imsU]+))?:))?/.exec(this.#rest()) ?? ['(']
     const [text, python, name, on, , off] = opening
     if (text === '(' && this.#rest().startsWith('(?'))
-      throw new NoRegExp(`${operatorOf(this.#rest())} is not supported`)
+      throw new InvalidRegExpError(`${operatorOf(this.#rest())} is not supported`)
     this.#at += text.length
-    if (name !== undefined) this.#named(name, python !== undefined)
-    const inner = this.#alternatives(changed(flags, on, off))
-    if (!this.#takes(')')) throw new NoRegExp('a parenthesis is not closed')
+    if (name !== undefined) this.#registerGroupName(name, python !== undefined)
+    const inner = this.#alternatives(applyFlags(flags, on, off))
+    if (!this.#consume(')')) throw new InvalidRegExpError('a parenthesis is not closed')
     return { text: `(?:${inner.text})`, times: inner.times }
   }
 
-  #named(name: string, python: boolean): void {
-    if (!/^\w+$/.test(name)) throw new NoRegExp('the name of a group is not valid')
-    if (this.#names.has(name)) throw new NoRegExp('two groups have the same name')
+  #registerGroupName(name: string, python: boolean): void {
+    if (!/^\w+$/.test(name)) throw new InvalidRegExpError('the name of a group is not valid')
+    if (this.#names.has(name)) throw new InvalidRegExpError('two groups have the same name')
     this.#names.add(name)
     // This syntax needs Go 1.22, and Alertmanager 0.28 is the first release built with it.
     if (!python) this.since = '0.28'
@@ -181,12 +182,12 @@ class Reader {
     return this.#source.slice(this.#at)
   }
 
-  #sees(character: string): boolean {
+  #peek(character: string): boolean {
     return this.#source.startsWith(character, this.#at)
   }
 
-  #takes(character: string): boolean {
-    if (!this.#sees(character)) return false
+  #consume(character: string): boolean {
+    if (!this.#peek(character)) return false
     this.#at += character.length
     return true
   }
@@ -198,7 +199,7 @@ class Reader {
   }
 }
 
-function changed(flags: Flags, on = '', off = ''): Flags {
+function applyFlags(flags: Flags, on = '', off = ''): Flags {
   const is = (flag: keyof Flags) => (flags[flag] || on.includes(flag)) && !off.includes(flag)
   return { i: is('i'), m: is('m'), s: is('s') }
 }

@@ -1,7 +1,7 @@
 /**
  * The built-in functions and keywords of Go's text/template (funcs.go, parse/lex.go). Any other name is a parse error.
  */
-const KNOWN = new Set(
+const BUILTIN_NAMES = new Set(
   'and or not len index slice print printf println html js urlquery call eq ne lt le gt ge true false nil if else end range with define template block break continue'.split(
     ' ',
   ),
@@ -14,7 +14,7 @@ export function isTemplated(text: string): boolean {
 /**
  * Returns why Alertmanager would reject the template when it loads its configuration, or undefined if it looks valid.
  */
-export function templateTrouble(text: string): string | undefined {
+export function templateError(text: string): string | undefined {
   let open = 0
   for (const [index, piece] of text.split('{{').entries()) {
     if (index === 0) continue
@@ -27,7 +27,7 @@ export function templateTrouble(text: string): string | undefined {
     if (action === '') return 'an action {{ }} is empty'
     if (/^\/\*/.test(action)) continue
     const words = action.replace(/"(?:[^"\\]|\\.)*"|`[^`]*`|'(?:[^'\\]|\\.)*'/g, '""').match(/(?<![\w.$])[A-Za-z_]\w*/g)
-    const unknown = words?.find((word) => !KNOWN.has(word))
+    const unknown = words?.find((word) => !BUILTIN_NAMES.has(word))
     if (unknown !== undefined) return `the function ${unknown} is not defined`
     if (/^(?:if|range|with|define|block)\b/.test(action)) open += 1
     if (/^end\b/.test(action)) open -= 1

@@ -6,28 +6,28 @@ import type { Result } from '../../core/result.ts'
  */
 export type GoUrl = Result<{ scheme: string; host: string }>
 
-const no = (sentence: string): GoUrl => ({ ok: false, sentence })
+const invalidUrl = (sentence: string): GoUrl => ({ ok: false, sentence })
 
 export function parseGoUrl(text: string): GoUrl {
   if ([...text].some((character) => character < ' ' || character === '\x7f'))
-    return no('it contains a control character')
+    return invalidUrl('it contains a control character')
   const [beforeFragment = '', ...fragment] = text.split('#')
-  if (beforeFragment.startsWith(':')) return no('it has no scheme such as http://')
+  if (beforeFragment.startsWith(':')) return invalidUrl('it has no scheme such as http://')
   const scheme = /^([A-Za-z][A-Za-z0-9+.-]*):/.exec(beforeFragment)?.[1] ?? ''
   const rest = (scheme === '' ? beforeFragment : beforeFragment.slice(scheme.length + 1)).replace(/\?.*$/s, '')
   if (!rest.startsWith('/')) {
     if (scheme !== '') return { ok: true, scheme: scheme.toLowerCase(), host: '' }
-    if (/^[^/]*:/.test(rest)) return no('it has no scheme such as http://')
+    if (/^[^/]*:/.test(rest)) return invalidUrl('it has no scheme such as http://')
   }
   const hasHost = rest.startsWith('//') && (scheme !== '' || !rest.startsWith('///'))
   const authority = hasHost ? (/^\/\/([^/]*)/.exec(rest)?.[1] ?? '') : ''
   const path = hasHost ? rest.slice(authority.length + 2) : rest
-  const wrong = authorityTrouble(authority) ?? percentTrouble(path) ?? percentTrouble(fragment.join('#'))
-  if (wrong !== undefined) return no(wrong)
+  const wrong = authorityError(authority) ?? percentEncodingError(path) ?? percentEncodingError(fragment.join('#'))
+  if (wrong !== undefined) return invalidUrl(wrong)
   return { ok: true, scheme: scheme.toLowerCase(), host: authority.slice(authority.lastIndexOf('@') + 1) }
 }
 
-function authorityTrouble(authority: string): string | undefined {
+function authorityError(authority: string): string | undefined {
   const at = authority.lastIndexOf('@')
   const user = at < 0 ? '' : authority.slice(0, at)
   const host = authority.slice(at + 1)
@@ -41,15 +41,15 @@ function authorityTrouble(authority: string): string | undefined {
   if (/[^A-Za-z0-9\-_.~!$&'()*+,;=:[\]<>"\u0080-\u{10ffff}]/u.test(plain)) {
     return 'its host name contains an invalid character'
   }
-  return percentTrouble(user)
+  return percentEncodingError(user)
 }
 
-function percentTrouble(text: string): string | undefined {
+function percentEncodingError(text: string): string | undefined {
   return /%(?![0-9A-Fa-f]{2})/.test(text) ? 'it contains an invalid percent-encoding' : undefined
 }
 
 /** Returns why Alertmanager (`config.parseURL`) would reject the URL, or undefined if it is valid. */
-export function webAddressTrouble(text: string): string | undefined {
+export function httpUrlError(text: string): string | undefined {
   const url = parseGoUrl(text)
   if (!url.ok) return url.sentence
   if (url.scheme !== 'http' && url.scheme !== 'https') return 'it does not begin with http:// or https://'

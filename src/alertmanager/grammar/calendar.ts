@@ -7,7 +7,7 @@ const MONTHS = [
 ]
 
 type Kind = 'weekdays' | 'daysOfMonth' | 'months' | 'years'
-type CalendarTrouble = { readonly words: string; readonly remedy: string }
+type CalendarProblem = { readonly words: string; readonly remedy: string }
 
 const REMEDIES: Readonly<Record<Kind, string>> = {
   weekdays: "Write it as monday or 'monday:friday'; a range may not cross the end of the week, which is saturday.",
@@ -16,18 +16,19 @@ const REMEDIES: Readonly<Record<Kind, string>> = {
   years: "Write it as 2026 or '2026:2028'.",
 }
 
-export function rangeTrouble(text: string, kind: Kind): CalendarTrouble | undefined {
-  const no = (words: string) => ({ words, remedy: REMEDIES[kind] })
+export function validateRange(text: string, kind: Kind): CalendarProblem | undefined {
+  const problem = (words: string) => ({ words, remedy: REMEDIES[kind] })
   const ends = text.toLowerCase().split(':')
-  if (ends.length > 2) return no('has more than one colon')
-  const numbers = ends.map((end) => memberOf(end, kind))
+  if (ends.length > 2) return problem('has more than one colon')
+  const numbers = ends.map((end) => parseRangeBound(end, kind))
   const [first, last = first] = numbers
-  if (first === undefined || last === undefined || numbers.includes(undefined)) return no('is not understood')
-  if (kind === 'daysOfMonth') return isDays(first, last) ? undefined : no('is not a range of days within a month')
-  return first > last ? no('ends before it begins') : undefined
+  if (first === undefined || last === undefined || numbers.includes(undefined)) return problem('is not understood')
+  if (kind === 'daysOfMonth')
+    return isValidDayRange(first, last) ? undefined : problem('is not a range of days within a month')
+  return first > last ? problem('ends before it begins') : undefined
 }
 
-function memberOf(text: string, kind: Kind): number | undefined {
+function parseRangeBound(text: string, kind: Kind): number | undefined {
   const named = kind === 'weekdays' ? WEEKDAYS.indexOf(text) : kind === 'months' ? MONTHS.indexOf(text) + 1 : -1
   if (kind === 'weekdays') return named < 0 ? undefined : named
   if (kind === 'months' && named > 0) return named
@@ -35,7 +36,7 @@ function memberOf(text: string, kind: Kind): number | undefined {
 }
 
 /** Validates a range of days of the month. Negative days count back from the end of a 28-day month. */
-function isDays(first: number, last: number): boolean {
+function isValidDayRange(first: number, last: number): boolean {
   if ([first, last].some((day) => day === 0 || Math.abs(day) > 31) || (first < 0 && last > 0)) return false
   return (first < 0 ? 28 + first : first) <= (last < 0 ? 28 + last : last)
 }
@@ -48,7 +49,7 @@ export function minuteOf(time: string): number | undefined {
 }
 
 /** Validates a time zone name. Case matters, because Go's `time.LoadLocation` looks for a file with that name. */
-export function isLocation(name: string): boolean {
+export function isTimeZoneName(name: string): boolean {
   if (['', 'UTC', 'Local'].includes(name)) return true
   if (!/^[A-Z][A-Za-z0-9_+-]*(?:\/[A-Z][A-Za-z0-9_+-]*)*$/.test(name)) return false
   // Runs of capital letters occur only in short names such as EST, GMT and EST5EDT.

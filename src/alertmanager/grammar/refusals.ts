@@ -1,22 +1,22 @@
-import type { Entry } from '../entry.ts'
-import { type Finding, finding } from '../finding.ts'
-import { has, type Need, Notes, nameOf } from './notes.ts'
+import type { YamlEntry } from '../entry.ts'
+import { type AlertmanagerFinding, finding } from '../finding.ts'
+import { FindingCollector, hasValue, nameOf, type VersionRequirement } from './notes.ts'
 import { RULES } from './rules.ts'
 import { STRUCTURES, type Structure } from './structures.ts'
-import { VALUES } from './values.ts'
+import { VALUE_VALIDATORS } from './values.ts'
 
 /**
  * Finds the structural errors for which Alertmanager rejects a configuration: unknown keys, values of the wrong type,
  * missing keys and mutually exclusive keys. References to other parts of the file are validated in checks/.
  */
-export function readGrammar(root: Entry): Notes {
-  const notes = new Notes(root)
-  readStructure(root, 'file', notes)
+export function validateGrammar(root: YamlEntry): FindingCollector {
+  const notes = new FindingCollector(root)
+  validateStructure(root, 'file', notes)
   return notes
 }
 
 /** Reports only the highest required version, because it satisfies all the other requirements. */
-export function needsNewer(needs: readonly Need[]): Finding[] {
+export function versionFindings(needs: readonly VersionRequirement[]): AlertmanagerFinding[] {
   const newest = [...needs].sort((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }))[0]
   if (newest === undefined) return []
   const { entry, version } = newest
@@ -35,24 +35,24 @@ export function needsNewer(needs: readonly Need[]): Finding[] {
   ]
 }
 
-function read(entry: Entry, type: string, notes: Notes): void {
+function read(entry: YamlEntry, type: string, notes: FindingCollector): void {
   if (entry.value === null || entry.value === undefined || type === 'any' || type === 'matchers') return
   const inner = type.slice(1, -1)
-  if (type.startsWith('[')) return readList(entry, inner, notes)
-  if (type.startsWith('{')) return readMap(entry, inner, notes)
-  if (type === 'regexps' || type === 'details') return readMap(entry, type === 'details' ? 'detail' : 'text', notes)
-  if (Object.hasOwn(STRUCTURES, type)) return readStructure(entry, type, notes)
+  if (type.startsWith('[')) return validateList(entry, inner, notes)
+  if (type.startsWith('{')) return validateMap(entry, inner, notes)
+  if (type === 'regexps' || type === 'details') return validateMap(entry, type === 'details' ? 'detail' : 'text', notes)
+  if (Object.hasOwn(STRUCTURES, type)) return validateStructure(entry, type, notes)
   const text = entry.text()
   if (text === undefined) {
     return notes.refuse(entry, 'malformed', `${nameOf(entry)} is not a single value.`, 'Give it a single value.')
   }
-  const trouble = VALUES[type]?.(text, entry)
+  const trouble = VALUE_VALIDATORS[type]?.(text, entry)
   if (trouble === undefined) return
   if (trouble.since !== undefined) return notes.need(entry, trouble.since, type !== 'templateUrl')
   notes.refuse(entry, trouble.code ?? 'malformed', `${nameOf(entry)} ${trouble.words}.`, trouble.remedy)
 }
 
-function readList(list: Entry, type: string, notes: Notes): void {
+function validateList(list: YamlEntry, type: string, notes: FindingCollector): void {
   if (!Array.isArray(list.value)) {
     const remedy = 'Write each of its entries on a line that begins with a dash.'
     return notes.refuse(list, 'malformed', `${nameOf(list)} is not a list.`, remedy)
@@ -64,7 +64,7 @@ function readList(list: Entry, type: string, notes: Notes): void {
   }
 }
 
-function readMap(map: Entry, type: string, notes: Notes): void {
+function validateMap(map: YamlEntry, type: string, notes: FindingCollector): void {
   if (!map.isMap) {
     return notes.refuse(map, 'malformed', `${nameOf(map)} is not a map.`, 'Write `name: value` pairs below it.')
   }
@@ -75,7 +75,7 @@ function readMap(map: Entry, type: string, notes: Notes): void {
   }
 }
 
-function readStructure(entry: Entry, name: string, notes: Notes): void {
+function validateStructure(entry: YamlEntry, name: string, notes: FindingCollector): void {
   const structure = STRUCTURES[name] as Structure
   if (!entry.isMap) {
     const keys = Object.values(structure.keys).join(' ').replace(/@\S+/g, '').split(' ').slice(0, 3).join(', ')
@@ -92,8 +92,8 @@ function readStructure(entry: Entry, name: string, notes: Notes): void {
     if (found.since !== undefined) notes.need(value, found.since)
     read(value, found.type, notes)
   }
-  for (const group of structure.needs ?? []) demand(entry, group.split(' '), notes)
-  for (const group of structure.onlyOne ?? []) exclude(entry, group.split(' '), notes)
+  for (const group of structure.needs ?? []) requireOneOf(entry, group.split(' '), notes)
+  for (const group of structure.onlyOne ?? []) checkMutuallyExclusive(entry, group.split(' '), notes)
   RULES[name]?.(entry, notes)
 }
 
@@ -115,10 +115,10 @@ function typesOf(structure: Structure): ReadonlyMap<string, KnownKey> {
   return made
 }
 
-function demand(entry: Entry, keys: readonly string[], notes: Notes): void {
+function requireOneOf(entry: YamlEntry, keys: readonly string[], notes: FindingCollector): void {
   const global = notes.root.get('global')
   const isThere = keys.some((key) =>
-    key.startsWith('global.') ? has(global, key.slice('global.'.length)) : has(entry, key),
+    key.startsWith('global.') ? hasValue(global, key.slice('global.'.length)) : hasValue(entry, key),
   )
   if (isThere) return
   const own = keys.filter((key) => !key.startsWith('global.'))
@@ -129,8 +129,8 @@ function demand(entry: Entry, keys: readonly string[], notes: Notes): void {
   notes.refuse(entry, 'key-missing', `${nameOf(entry)} ${words}.`, remedy)
 }
 
-function exclude(entry: Entry, keys: readonly string[], notes: Notes): void {
-  const [first, second] = keys.filter((key) => has(entry, key))
+function checkMutuallyExclusive(entry: YamlEntry, keys: readonly string[], notes: FindingCollector): void {
+  const [first, second] = keys.filter((key) => hasValue(entry, key))
   if (first === undefined || second === undefined) return
   const sentence = `\`${first}\` and \`${second}\` are mutually exclusive.`
   notes.refuse(entry.get(second), 'keys-conflict', sentence, 'Keep one of them.', 'key')

@@ -1,11 +1,11 @@
 import { parseDuration } from '../duration.ts'
-import type { Entry } from '../entry.ts'
-import { isTemplated, templateTrouble } from '../go/template.ts'
+import type { YamlEntry } from '../entry.ts'
+import { isTemplated, templateError } from '../go/template.ts'
 import { minuteOf } from './calendar.ts'
-import { has, type Notes, nameOf } from './notes.ts'
-import { labelTrouble } from './values.ts'
+import { type FindingCollector, hasValue, nameOf } from './notes.ts'
+import { validateLabelName } from './values.ts'
 
-type Rule = (entry: Entry, notes: Notes) => void
+type Rule = (entry: YamlEntry, notes: FindingCollector) => void
 
 const LABEL = /^[a-zA-Z_][a-zA-Z0-9_]*$/
 const RESERVED_FIELDS =
@@ -22,9 +22,9 @@ export const RULES: Readonly<Record<string, Rule>> = {
     notes.refuse(entry.get('route'), 'malformed', 'There is no `route`.', remedy)
   },
   route(entry, notes) {
-    labelNames(entry.get('match'), notes)
-    labelNames(entry.get('match_re'), notes)
-    groupBy(entry.get('group_by'), notes)
+    checkLabelNames(entry.get('match'), notes)
+    checkLabelNames(entry.get('match_re'), notes)
+    checkGroupBy(entry.get('group_by'), notes)
     for (const key of ['group_interval', 'repeat_interval']) {
       const interval = entry.get(key)
       if (parseDuration(interval.text() ?? '') !== 0) continue
@@ -33,13 +33,13 @@ export const RULES: Readonly<Record<string, Rule>> = {
   },
   inhibitRule(entry, notes) {
     for (const key of ['source_match', 'target_match', 'source_match_re', 'target_match_re']) {
-      labelNames(entry.get(key), notes)
+      checkLabelNames(entry.get(key), notes)
     }
   },
   timeRange(entry, notes) {
     const [start, end] = ['start_time', 'end_time'].map((key) => {
       const minute = minuteOf(entry.get(key).text() ?? '')
-      if (minute === undefined && has(entry, key)) {
+      if (minute === undefined && hasValue(entry, key)) {
         notes.refuse(
           entry.get(key),
           'time-interval-invalid',
@@ -67,7 +67,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   responder(entry, notes) {
     const type = entry.get('type').text() ?? ''
     const isRight = isTemplated(type)
-      ? templateTrouble(type) === undefined
+      ? templateError(type) === undefined
       : /^(?:teams?|user|escalation|schedule)$/i.test(type)
     if (isRight) return
     notes.refuse(
@@ -77,13 +77,13 @@ export const RULES: Readonly<Record<string, Rule>> = {
       'Write team, user, escalation or schedule.',
     )
   },
-  wechat: (entry, notes) => oneOf(entry, 'message_type', ['text', 'markdown'], notes),
+  wechat: (entry, notes) => checkEnum(entry, 'message_type', ['text', 'markdown'], notes),
   telegram(entry, notes) {
-    oneOf(entry, 'parse_mode', ['Markdown', 'MarkdownV2', 'HTML'], notes)
+    checkEnum(entry, 'parse_mode', ['Markdown', 'MarkdownV2', 'HTML'], notes)
     if (!/^[-+]?0+$/.test(entry.get('chat_id').text() ?? '')) return
     notes.refuse(entry.get('chat_id'), 'malformed', '`chat_id` is 0.', 'Set it to the ID of the chat.')
   },
-  jira: (entry, notes) => oneOf(entry, 'api_type', ['auto', 'cloud', 'datacenter'], notes),
+  jira: (entry, notes) => checkEnum(entry, 'api_type', ['auto', 'cloud', 'datacenter'], notes),
   victorops(entry, notes) {
     for (const [name, value] of entry.get('custom_fields').fields()) {
       if (!RESERVED_FIELDS.includes(name)) continue
@@ -92,23 +92,23 @@ export const RULES: Readonly<Record<string, Rule>> = {
   },
   sns(entry, notes) {
     // Alertmanager accepts exactly one of these keys, or all three.
-    const given = ['target_arn', 'topic_arn', 'phone_number'].filter((key) => has(entry, key)).length
+    const given = ['target_arn', 'topic_arn', 'phone_number'].filter((key) => hasValue(entry, key)).length
     if (given % 2 === 1) return
     const sentence = `${nameOf(entry)} does not have exactly one of \`topic_arn\`, \`target_arn\` and \`phone_number\`.`
     notes.refuse(entry, given === 0 ? 'key-missing' : 'keys-conflict', sentence, 'Give one of them.')
   },
   sigv4(entry, notes) {
-    if (has(entry, 'access_key') === has(entry, 'secret_key')) return
+    if (hasValue(entry, 'access_key') === hasValue(entry, 'secret_key')) return
     notes.refuse(entry, 'key-missing', '`access_key` and `secret_key` must be set together.', 'Give both or none.')
   },
   webex(entry, notes) {
     const http = entry.get('http_config')
-    if (['authorization', 'bearer_token', 'bearer_token_file'].some((key) => has(http, key))) return
+    if (['authorization', 'bearer_token', 'bearer_token_file'].some((key) => hasValue(http, key))) return
     const remedy = 'Give the token of the bot as `credentials` of `authorization` in `http_config`.'
     notes.refuse(entry, 'key-missing', `${nameOf(entry)} has no \`authorization\`.`, remedy)
   },
   http(entry, notes) {
-    proxies(entry, notes)
+    checkProxySettings(entry, notes)
     for (const [name, value] of entry.get('http_headers').fields()) {
       if (!RESERVED_HEADERS.test(name)) continue
       notes.refuse(value, 'keys-conflict', `The header ${name} is set by Alertmanager itself.`, 'Remove it.', 'key')
@@ -119,13 +119,13 @@ export const RULES: Readonly<Record<string, Rule>> = {
     notes.refuse(entry.get('type'), 'malformed', '`type` may not be Basic.', 'Use `basic_auth` for that.')
   },
   oauth2(entry, notes) {
-    proxies(entry, notes)
+    checkProxySettings(entry, notes)
     const secrets = ['client_secret', 'client_secret_file', 'client_secret_ref']
-    if (!secrets.some((key) => has(entry, key))) notes.need(entry, '0.28')
+    if (!secrets.some((key) => hasValue(entry, key))) notes.need(entry, '0.28')
   },
   tls(entry, notes) {
     const [certificate, key] = ['cert', 'key'].map((name) =>
-      [name, `${name}_file`, `${name}_ref`].some((each) => has(entry, each)),
+      [name, `${name}_file`, `${name}_ref`].some((each) => hasValue(entry, each)),
     )
     if (certificate === key) return
     const sentence = `${nameOf(entry)} has a ${certificate ? 'certificate without its key' : 'key without its certificate'}.`
@@ -134,25 +134,25 @@ export const RULES: Readonly<Record<string, Rule>> = {
 }
 
 /** Mirrors `ProxyConfig.Validate` in prometheus/common. These keys were added in Alertmanager 0.26. */
-function proxies(entry: Entry, notes: Notes): void {
+function checkProxySettings(entry: YamlEntry, notes: FindingCollector): void {
   const fromEnvironment = entry.get('proxy_from_environment')
-  const others = ['proxy_url', 'no_proxy'].filter((key) => has(entry, key))
+  const others = ['proxy_url', 'no_proxy'].filter((key) => hasValue(entry, key))
   if (fromEnvironment.flag() === true && others.length > 0) {
     const sentence = `\`proxy_from_environment\` and \`${others[0]}\` are mutually exclusive.`
     return notes.refuse(fromEnvironment, 'keys-conflict', sentence, 'Keep one of them.', 'key')
   }
-  const lonely = ['no_proxy', 'proxy_connect_header'].find((key) => has(entry, key))
-  if (lonely === undefined || fromEnvironment.flag() === true || has(entry, 'proxy_url')) return
+  const orphanedKey = ['no_proxy', 'proxy_connect_header'].find((key) => hasValue(entry, key))
+  if (orphanedKey === undefined || fromEnvironment.flag() === true || hasValue(entry, 'proxy_url')) return
   notes.refuse(
-    entry.get(lonely),
+    entry.get(orphanedKey),
     'key-missing',
-    `\`${lonely}\` is set without \`proxy_url\`.`,
+    `\`${orphanedKey}\` is set without \`proxy_url\`.`,
     'Set `proxy_url`.',
     'key',
   )
 }
 
-function labelNames(map: Entry, notes: Notes): void {
+function checkLabelNames(map: YamlEntry, notes: FindingCollector): void {
   for (const [name, value] of map.fields()) {
     if (LABEL.test(name)) continue
     const remedy = 'Use only letters, digits and underscores. Since 0.27, `matchers` also accepts other characters.'
@@ -166,7 +166,7 @@ function labelNames(map: Entry, notes: Notes): void {
   }
 }
 
-function groupBy(list: Entry, notes: Notes): void {
+function checkGroupBy(list: YamlEntry, notes: FindingCollector): void {
   const names = list.items().map((entry) => [entry.text() ?? '', entry] as const)
   for (const [index, [name, entry]] of names.entries()) {
     if (name === '...') {
@@ -174,7 +174,7 @@ function groupBy(list: Entry, notes: Notes): void {
       notes.refuse(entry, 'keys-conflict', '`...` stands for all labels.', 'Remove the others, or this one.')
       return
     }
-    const trouble = labelTrouble(name)
+    const trouble = validateLabelName(name)
     if (trouble?.since !== undefined) notes.need(entry, trouble.since)
     else if (trouble !== undefined) notes.refuse(entry, 'malformed', `\`group_by\` ${trouble.words}.`, trouble.remedy)
     if (names.slice(0, index).some(([other]) => other === name)) {
@@ -183,7 +183,7 @@ function groupBy(list: Entry, notes: Notes): void {
   }
 }
 
-function oneOf(entry: Entry, key: string, words: readonly string[], notes: Notes): void {
+function checkEnum(entry: YamlEntry, key: string, words: readonly string[], notes: FindingCollector): void {
   const text = entry.get(key).text() ?? ''
   if (text === '' || words.includes(text)) return
   notes.refuse(entry.get(key), 'malformed', `\`${key}\` is not known.`, `Write ${words.join(' or ')}.`)

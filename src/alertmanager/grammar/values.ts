@@ -1,12 +1,12 @@
 import { parseDuration } from '../duration.ts'
-import type { Entry } from '../entry.ts'
+import type { YamlEntry } from '../entry.ts'
 import type { FindingCode } from '../finding.ts'
-import { isTemplated, templateTrouble } from '../go/template.ts'
-import { parseGoUrl, webAddressTrouble } from '../go/url.ts'
-import { isLocation, rangeTrouble } from './calendar.ts'
+import { isTemplated, templateError } from '../go/template.ts'
+import { httpUrlError, parseGoUrl } from '../go/url.ts'
+import { isTimeZoneName, validateRange } from './calendar.ts'
 
 /** A problem with a value and its fix. `words` completes a sentence that starts with the name of the key. */
-export type Trouble = {
+export type ValueProblem = {
   readonly words: string
   readonly remedy: string
   readonly code?: FindingCode
@@ -14,61 +14,70 @@ export type Trouble = {
   readonly since?: string
 }
 
-type ValueType = (text: string, entry: Entry) => Trouble | undefined
+type ValueType = (text: string, entry: YamlEntry) => ValueProblem | undefined
 
-const no = (words: string, remedy: string, code?: FindingCode): Trouble => ({
+const valueProblem = (words: string, remedy: string, code?: FindingCode): ValueProblem => ({
   words,
   remedy,
   code,
 })
 
-const WITH_UNIT = 'Write it with its unit: 30s, 5m, 4h or 1d12h.'
+const DURATION_HINT = 'Write it with its unit: 30s, 5m, 4h or 1d12h.'
 /** Matches the syntax of Go's `time.ParseDuration`. */
 const GO_DURATION = /^[-+]?(?:0|(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+)$/
 /** These patterns match the numbers of gopkg.in/yaml.v2 (resolve.go). */
-const WHOLE = /^[-+]?(?:0x[\da-f_]+|0o[0-7_]+|0b[01_]+|\d[\d_]*)$/i
+const INTEGER = /^[-+]?(?:0x[\da-f_]+|0o[0-7_]+|0b[01_]+|\d[\d_]*)$/i
 const NUMBER = /^[-+]?(?:\.\d+|\d+(?:\.\d*)?)(?:e[-+]?\d+)?$/i
 
 /** Matches the syntax of Go's `filepath.Match`, which validates the whole pattern even if no file matches. */
 const GLOB = /^(?:[^[\\]|\\.|\[\^?(?:(?:\\.|[^\\\]-])(?:-(?:\\.|[^\\\]-]))?)+\])*$/s
 
-const isNumber = (text: string, entry: Entry) => entry.isUnquoted && (WHOLE.test(text) || NUMBER.test(text))
+const isNumber = (text: string, entry: YamlEntry) => entry.isUnquoted && (INTEGER.test(text) || NUMBER.test(text))
 
-const address = (trouble: string | undefined) =>
+const urlProblem = (trouble: string | undefined) =>
   trouble === undefined
     ? undefined
-    : no(`is not a valid URL: ${trouble}`, 'Write the full URL, such as http://10.0.0.7:8000/path.', 'url-invalid')
+    : valueProblem(
+        `is not a valid URL: ${trouble}`,
+        'Write the full URL, such as http://10.0.0.7:8000/path.',
+        'url-invalid',
+      )
 
 /** Validators for scalars, keyed by the type names that structures.ts uses. */
-export const VALUES: Readonly<Record<string, ValueType>> = {
+export const VALUE_VALIDATORS: Readonly<Record<string, ValueType>> = {
   text: () => undefined,
   any: () => undefined,
   flag: (_, entry) => {
     if (entry.flag() !== undefined) return undefined
-    return no('is neither true nor false', 'Write true or false, without quotes.')
+    return valueProblem('is neither true nor false', 'Write true or false, without quotes.')
   },
   integer: (text, entry) =>
-    isNumber(text, entry) ? undefined : no('is not a number', 'Write digits, without quotes.'),
+    isNumber(text, entry) ? undefined : valueProblem('is not a number', 'Write digits, without quotes.'),
   whole: (text, entry) =>
     isNumber(text, entry) && !text.startsWith('-')
       ? undefined
-      : no('is not a non-negative number', 'Write digits, without quotes.'),
+      : valueProblem('is not a non-negative number', 'Write digits, without quotes.'),
   duration: (text) =>
-    parseDuration(text) === undefined ? no('is not a duration', WITH_UNIT, 'duration-invalid') : undefined,
+    parseDuration(text) === undefined
+      ? valueProblem('is not a duration', DURATION_HINT, 'duration-invalid')
+      : undefined,
   goDuration: (text, entry) =>
-    isNumber(text, entry) || GO_DURATION.test(text) ? undefined : no('is not a duration', 'Write it as 10s or 1m30s.'),
-  timeSpan: (text) => (GO_DURATION.test(text) ? undefined : no('is not a duration', 'Write it as 30s, 1m30s or 1h.')),
-  url: (text) => address(webAddressTrouble(text)),
-  secretUrl: (text) => (text === '<secret>' ? undefined : address(webAddressTrouble(text))),
+    isNumber(text, entry) || GO_DURATION.test(text)
+      ? undefined
+      : valueProblem('is not a duration', 'Write it as 10s or 1m30s.'),
+  timeSpan: (text) =>
+    GO_DURATION.test(text) ? undefined : valueProblem('is not a duration', 'Write it as 30s, 1m30s or 1h.'),
+  url: (text) => urlProblem(httpUrlError(text)),
+  secretUrl: (text) => (text === '<secret>' ? undefined : urlProblem(httpUrlError(text))),
   anyUrl: (text) => {
     const url = parseGoUrl(text)
-    return address(url.ok ? undefined : url.sentence)
+    return urlProblem(url.ok ? undefined : url.sentence)
   },
   templateUrl: (text) => {
-    if (!isTemplated(text)) return address(webAddressTrouble(text))
-    const trouble = templateTrouble(text)
+    if (!isTemplated(text)) return urlProblem(httpUrlError(text))
+    const trouble = templateError(text)
     if (trouble !== undefined) {
-      return no(
+      return valueProblem(
         `is not a valid template: ${trouble}`,
         'Check its braces; only a few functions are available in a URL.',
         'url-invalid',
@@ -78,36 +87,37 @@ export const VALUES: Readonly<Record<string, ValueType>> = {
     return { words: 'is a template', remedy: '', since: '0.31' }
   },
   files: (text) =>
-    GLOB.test(text) ? undefined : no('is not a file pattern', 'Close each [, or write a lone one as \\[.'),
+    GLOB.test(text) ? undefined : valueProblem('is not a file pattern', 'Close each [, or write a lone one as \\[.'),
   hostPort: (text) =>
     text === '' || /^(?:\[[^[\]]*\]|[^:[\]]*):[^:[\]]+$/.test(text)
       ? undefined
-      : no('is not in the form host:port', 'Write it as mail.example.org:587.'),
-  tlsVersion: (text) => (/^TLS1[0-3]$/.test(text) ? undefined : no('is not a TLS version', 'Write TLS12 or TLS13.')),
-  label: (text) => labelTrouble(text),
+      : valueProblem('is not in the form host:port', 'Write it as mail.example.org:587.'),
+  tlsVersion: (text) =>
+    /^TLS1[0-3]$/.test(text) ? undefined : valueProblem('is not a TLS version', 'Write TLS12 or TLS13.'),
+  label: (text) => validateLabelName(text),
   location: (text) =>
-    isLocation(text)
+    isTimeZoneName(text)
       ? undefined
-      : no(
+      : valueProblem(
           'is not a time zone',
           'Write it as Europe/Berlin, with exact capitalization, or as UTC.',
           'time-interval-invalid',
         ),
-  weekdays: (text) => inCalendar(text, 'weekdays'),
-  daysOfMonth: (text) => inCalendar(text, 'daysOfMonth'),
-  months: (text) => inCalendar(text, 'months'),
-  years: (text) => inCalendar(text, 'years'),
+  weekdays: (text) => validateCalendarRange(text, 'weekdays'),
+  daysOfMonth: (text) => validateCalendarRange(text, 'daysOfMonth'),
+  months: (text) => validateCalendarRange(text, 'months'),
+  years: (text) => validateCalendarRange(text, 'years'),
 }
 
-function inCalendar(text: string, kind: Parameters<typeof rangeTrouble>[1]): Trouble | undefined {
-  const trouble = rangeTrouble(text, kind)
-  return trouble === undefined ? undefined : no(trouble.words, trouble.remedy, 'time-interval-invalid')
+function validateCalendarRange(text: string, kind: Parameters<typeof validateRange>[1]): ValueProblem | undefined {
+  const trouble = validateRange(text, kind)
+  return trouble === undefined ? undefined : valueProblem(trouble.words, trouble.remedy, 'time-interval-invalid')
 }
 
 /** Validates a label name. Since 0.27, any text is valid unless Alertmanager runs in classic mode. */
-export function labelTrouble(name: string): Trouble | undefined {
+export function validateLabelName(name: string): ValueProblem | undefined {
   if (/^[a-zA-Z_][a-zA-Z0-9_]*$/.test(name)) return undefined
-  if (name === '') return no('is an empty name', 'Name a label, such as host.')
+  if (name === '') return valueProblem('is an empty name', 'Name a label, such as host.')
   return {
     words: `names a label (${name}) with characters other than letters, digits and underscores`,
     remedy: '',

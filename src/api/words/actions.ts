@@ -1,15 +1,15 @@
 import type { Outlet } from '../power.ts'
 import type { Host } from '../status.ts'
-import { spell } from './format.ts'
+import { durationText } from './format.ts'
 import { outletName, watts } from './power.ts'
 
 /** The change of power that a user is asked to confirm. */
 
-type Wanted = 'on' | 'off' | 'cycle' | 'verify'
-type Times = { readonly untilMs?: number | 'release'; readonly holdMs?: number }
+type SwitchGoal = 'on' | 'off' | 'cycle' | 'verify'
+type SwitchDurations = { readonly untilMs?: number | 'release'; readonly holdMs?: number }
 
 /** Describes the outlets that will be switched and the host that they power. */
-export function switchedLines(all: readonly Outlet[], host: Host | undefined, wanted: Wanted): string[] {
+export function describeSwitchedOutlets(all: readonly Outlet[], host: Host | undefined, wanted: SwitchGoal): string[] {
   const outlets = all.filter(({ level }) => (level ?? 0) === 0 || all.length === 1)
   const lines = outlets.map(
     (outlet) =>
@@ -17,11 +17,11 @@ export function switchedLines(all: readonly Outlet[], host: Host | undefined, wa
   )
   if (host === undefined) return lines
   if (outlets.length === 0) return [`${host.name} (${host.address}) is ${host.verdict}, and has no outlet.`]
-  return [...lines, ...fedLines(host, wanted)]
+  return [...lines, ...describePoweredHost(host, wanted)]
 }
 
 /** Describes one host that is powered by the outlets that will be switched. */
-export function fedLines({ name, address, verdict }: Host, wanted: Wanted): string[] {
+export function describePoweredHost({ name, address, verdict }: Host, wanted: SwitchGoal): string[] {
   const feeds = `It powers ${name} (${address}), which is ${verdict}.`
   if (wanted === 'on' || verdict !== 'up') return [feeds]
   return [feeds, `${name} is responding: everything that runs on it will lose power.`]
@@ -35,16 +35,16 @@ function nameOf({ label, alias }: Outlet): string {
 /**
  * Describes what will happen to the outlet. `release` explains how the user ends a power-off that has no time limit.
  */
-export function switchSentence(wanted: Wanted, { untilMs, holdMs }: Times, release: string): string {
+export function switchSentence(wanted: SwitchGoal, { untilMs, holdMs }: SwitchDurations, release: string): string {
   switch (wanted) {
     case 'on':
       return 'It will be turned on.'
     case 'off':
       return untilMs === 'release' || untilMs === undefined
         ? `It will be turned off and stay off until ${release}.`
-        : `It will be turned off, and on again after ${spell(untilMs)}.`
+        : `It will be turned off, and on again after ${durationText(untilMs)}.`
     case 'cycle':
-      return `It will be turned off, kept off for ${holdMs === undefined ? 'the configured time' : spell(holdMs)} once that is verified, and turned on again.`
+      return `It will be turned off, kept off for ${holdMs === undefined ? 'the configured time' : durationText(holdMs)} once that is verified, and turned on again.`
     case 'verify':
       return 'It will be turned off briefly and on again. The test passes if the host stops responding and then comes back.'
   }

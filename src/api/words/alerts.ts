@@ -1,5 +1,5 @@
 import type { Alert, AlertReport, Delivery } from '../alerts.ts'
-import { count, localTime, spell, until } from './format.ts'
+import { count, durationText, formatTimeUntil, localTime } from './format.ts'
 
 /** Explains why an alert causes no further notifications: it is muted, acknowledged or resolved. */
 export function alertRemarks({ status, muted, acknowledged, started, ended }: Alert): string {
@@ -10,7 +10,7 @@ export function alertRemarks({ status, muted, acknowledged, started, ended }: Al
         ? `muted by silence ${muted.id}`
         : `inhibited by alert ${muted.id}`,
     acknowledged === undefined ? '' : `acknowledged by ${acknowledged.by}`,
-    status === 'resolved' && ended !== undefined ? `after ${spell(started.agoMs - ended.agoMs)}` : '',
+    status === 'resolved' && ended !== undefined ? `after ${durationText(started.agoMs - ended.agoMs)}` : '',
   ]
   return parts.filter((part) => part !== '').join('; ')
 }
@@ -18,7 +18,7 @@ export function alertRemarks({ status, muted, acknowledged, started, ended }: Al
 /**
  * Shortens text to one line of at most `max` characters. The caller must escape control characters before printing it.
  */
-export function brief(text: string, max: number): string {
+export function truncateLine(text: string, max: number): string {
   const characters = [...text.replaceAll(/\s+/g, ' ').trim()]
   return characters.length <= max ? characters.join('') : `${characters.slice(0, max - 1).join('')}…`
 }
@@ -29,9 +29,9 @@ export function stateSentence(alert: Alert): string {
   const begun = localTime(started.at)
   const state =
     status === 'firing'
-      ? `firing for ${spell(started.agoMs)} since ${begun}`
+      ? `firing for ${durationText(started.agoMs)} since ${begun}`
       : status === 'resolved'
-        ? `from ${begun}, resolved ${ended === undefined ? '' : `after ${spell(started.agoMs - ended.agoMs)}`}`.trim()
+        ? `from ${begun}, resolved ${ended === undefined ? '' : `after ${durationText(started.agoMs - ended.agoMs)}`}`.trim()
         : `at ${begun}`
   const by = source === 'own' ? 'the watchdog itself' : source
   return [severity, state, `raised by ${by}`, ...notificationOf(alert)].join(', ')
@@ -41,16 +41,16 @@ export function stateSentence(alert: Alert): string {
 function notificationOf({ notified, reminder, muted, acknowledged }: Alert): string[] {
   if (muted !== undefined || acknowledged !== undefined) return []
   if (!notified) return ['nobody notified yet']
-  return reminder === undefined ? [] : [`next reminder ${until(reminder.inMs)}`]
+  return reminder === undefined ? [] : [`next reminder ${formatTimeUntil(reminder.inMs)}`]
 }
 
 function mutedSentence({ by, id, since }: NonNullable<Alert['muted']>): string {
   const why = by === 'silence' ? `silence ${id} matches it` : `inhibited by alert ${id}`
-  return `Muted for ${spell(since.agoMs)}: ${why}.`
+  return `Muted for ${durationText(since.agoMs)}: ${why}.`
 }
 
 function acknowledgedSentence({ by, since, comment }: NonNullable<Alert['acknowledged']>): string {
-  return `Acknowledged by ${by} ${spell(since.agoMs)} ago${comment === '' ? '.' : `: ${comment}`}`
+  return `Acknowledged by ${by} ${durationText(since.agoMs)} ago${comment === '' ? '.' : `: ${comment}`}`
 }
 
 const MAX_REASON = 100
@@ -58,24 +58,24 @@ const MAX_REASON = 100
 export function deliveryRemarks(delivery: Delivery): string {
   const { state, delivered, created, due, digest, plain } = delivery
   const parts = [
-    state === 'delivered' && delivered !== undefined ? `within ${spell(created.agoMs - delivered.agoMs)}` : '',
+    state === 'delivered' && delivered !== undefined ? `within ${durationText(created.agoMs - delivered.agoMs)}` : '',
     digest ? 'in the digest' : '',
     plain ? 'as plain text' : '',
-    state === 'queued' && due !== undefined ? `next try ${until(due.inMs)}` : '',
+    state === 'queued' && due !== undefined ? `next try ${formatTimeUntil(due.inMs)}` : '',
     state === 'delivered' ? '' : reasonOf(delivery),
   ]
   return parts.filter((part) => part !== '').join('; ')
 }
 
 export function reasonOf({ lastError }: Delivery): string {
-  return lastError === undefined ? '' : `${lastError.code}: ${brief(lastError.sentence, MAX_REASON)}`
+  return lastError === undefined ? '' : `${lastError.code}: ${truncateLine(lastError.sentence, MAX_REASON)}`
 }
 
 /** The annotations that are displayed separately from the others. */
-const SHOWN = new Set(['summary', 'description'])
+const FEATURED_ANNOTATIONS = new Set(['summary', 'description'])
 
 export function otherAnnotations({ annotations }: Alert): [string, string][] {
-  return Object.entries(annotations).filter(([name]) => !SHOWN.has(name))
+  return Object.entries(annotations).filter(([name]) => !FEATURED_ANNOTATIONS.has(name))
 }
 
 /** Returns the description of an alert, why it is muted, who acknowledged it, and how many alerts it inhibits. */

@@ -1,4 +1,4 @@
-import { tame } from '../../core/visible.ts'
+import { sanitizeLine } from '../../core/visible.ts'
 import type { Cluster, GuestsBrief, Ha, Quorum } from '../cluster.ts'
 import { count } from './format.ts'
 
@@ -9,16 +9,16 @@ import { count } from './format.ts'
 export type Paint = (colour: 'green' | 'yellow' | 'red', text: string) => string
 
 /** Describes the state of a cluster, such as `has quorum: 3 of 3 votes, 2 needed; survives 1 more failure`. */
-export function standingWords({ trusted, viewsAgree, nodes, quorum }: Cluster, paint: Paint): string {
+export function describeClusterState({ trusted, viewsAgree, nodes, quorum }: Cluster, paint: Paint): string {
   const lost = nodes.some(({ standing }) => standing === 'no-quorum') ? 'has NO QUORUM' : 'is NOT RESPONDING'
   const standing = trusted ? paint('green', 'has quorum') : paint('red', lost)
   const alone = trusted && viewsAgree === null && nodes.length > 1 ? ' according to the only node that responds' : ''
-  const votes = quorum === undefined ? '' : `: ${quorumWords(quorum, paint)}`
+  const votes = quorum === undefined ? '' : `: ${describeQuorum(quorum, paint)}`
   return `${standing}${alone}${votes}`
 }
 
 /** Describes the votes and the margin, such as `3 of 3 votes, 2 needed; survives 1 more failure`. */
-export function quorumWords(quorum: Quorum, paint: Paint): string {
+export function describeQuorum(quorum: Quorum, paint: Paint): string {
   const { votesPresent, votesExpected, votesNeeded, survivesFailures, qdevice, qdeviceVotes } = quorum
   const ofQdevice = qdevice === 'connected' ? ` (${qdeviceVotes} from the QDevice)` : ''
   const votes = `${votesPresent} of ${count(votesExpected, 'vote')}${ofQdevice}, ${votesNeeded} needed`
@@ -30,11 +30,11 @@ export function quorumWords(quorum: Quorum, paint: Paint): string {
 }
 
 export function qdeviceWords({ qdevice, qdeviceVotes, qdeviceWords: words }: Quorum, paint: Paint): string {
-  const detail = words === undefined ? '' : ` (${tame(words)})`
+  const detail = words === undefined ? '' : ` (${sanitizeLine(words)})`
   return `${paint('red', qdevice.toUpperCase())}, ${count(qdeviceVotes, 'vote')} missing${detail}`
 }
 
-export function isUnused({ armed, services }: Ha): boolean {
+export function isHaUnused({ armed, services }: Ha): boolean {
   return services.length === 0 && (armed === 'standby' || armed === 'unknown')
 }
 
@@ -42,24 +42,24 @@ export function isUnused({ armed, services }: Ha): boolean {
  * Describes HA. Failed services are omitted if the list of problems already has them, which an older watchdog does not
  * provide.
  */
-export function haWords({ armed, master, services }: Ha, troublesListed: boolean, paint: Paint): string {
+export function describeHa({ armed, master, services }: Ha, troublesListed: boolean, paint: Paint): string {
   const isOnTop = (state: string) => troublesListed && (state === 'error' || state === 'fence')
   const odd = services.filter(({ state, requested }) => state !== (requested ?? 'started') && !isOnTop(state))
   const state =
     armed === 'unknown' ? [] : [armed === 'disarmed' || armed === 'disarming' ? paint('yellow', armed) : armed]
-  const chief = master === undefined ? [] : [`master ${tame(master)}`]
+  const chief = master === undefined ? [] : [`master ${sanitizeLine(master)}`]
   const all = services.length === 0 ? 'no services' : `${count(services.length, 'service')}`
   const wrong = odd.map(({ sid, node, state: is, requested }) => {
     return paint(
       'yellow',
-      tame(`${sid} on ${node} is ${is}${requested === undefined ? '' : `, should be ${requested}`}`),
+      sanitizeLine(`${sid} on ${node} is ${is}${requested === undefined ? '' : `, should be ${requested}`}`),
     )
   })
   return [[...state, ...chief, all].join(', '), ...wrong].join('; ')
 }
 
-export function cephWords({ health }: NonNullable<Cluster['ceph']>, paint: Paint): string {
-  return paint(health === 'HEALTH_OK' ? 'green' : health === 'HEALTH_WARN' ? 'yellow' : 'red', tame(health))
+export function describeCeph({ health }: NonNullable<Cluster['ceph']>, paint: Paint): string {
+  return paint(health === 'HEALTH_OK' ? 'green' : health === 'HEALTH_WARN' ? 'yellow' : 'red', sanitizeLine(health))
 }
 
 /**
@@ -76,7 +76,7 @@ export function guestsLine(guests: GuestsBrief, paint: Paint): string {
   ]
   return [
     numbers.join(', '),
-    ...(locked.length === 0 ? [] : [`locked: ${some(locked)}`]),
+    ...(locked.length === 0 ? [] : [`locked: ${abbreviateIds(locked)}`]),
     ...(notBackedUp === undefined || notBackedUp === 0
       ? []
       : [paint('yellow', `${notBackedUp} without an enabled backup job`)]),
@@ -85,7 +85,7 @@ export function guestsLine(guests: GuestsBrief, paint: Paint): string {
 
 const MAX_NAMED = 8
 
-function some(ids: readonly string[]): string {
-  const shown = ids.slice(0, MAX_NAMED).map(tame).join(', ')
+function abbreviateIds(ids: readonly string[]): string {
+  const shown = ids.slice(0, MAX_NAMED).map(sanitizeLine).join(', ')
   return ids.length > MAX_NAMED ? `${shown} and ${ids.length - MAX_NAMED} more` : shown
 }

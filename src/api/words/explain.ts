@@ -1,15 +1,16 @@
 import type { HostReport } from '../status.ts'
-import { count, spell, until } from './format.ts'
+import { count, durationText, formatTimeUntil } from './format.ts'
 import { outletName, outletRemarks, watts } from './power.ts'
 
 export const PROBE_RESULTS = { life: 'ok', silence: 'no reply', 'probe-broken': 'probe broken' } as const
 
 /** The guards that hold for every responding host. For a healthy host they only restate that it is healthy. */
-const OF_A_HEALTHY_HOST = new Set(['host-alive', 'peers-see-it', 'evidence-missing'])
+const HEALTHY_HOST_GUARDS = new Set(['host-alive', 'peers-see-it', 'evidence-missing'])
 
 export function failedRounds({ failures, failureThreshold, lastLife }: HostReport['host']): string[] {
   if (failures === 0 && lastLife !== undefined) return []
-  const life = lastLife === undefined ? 'no sign of life seen yet' : `last sign of life ${spell(lastLife.agoMs)} ago`
+  const life =
+    lastLife === undefined ? 'no sign of life seen yet' : `last sign of life ${durationText(lastLife.agoMs)} ago`
   if (failures === 0) return [life]
   return [`${life}; no reply for ${count(failures, 'round')} (down after ${failureThreshold})`]
 }
@@ -22,10 +23,10 @@ export function powerSentences({ host }: HostReport, between = '  '): string[] {
     const parts = [outletName(outlet), outlet.state, watts(outlet.watts), level, outletRemarks(outlet)]
     return parts.filter((part) => part !== '').join(between)
   })
-  lines.push(...cycles(host))
+  lines.push(...describeCycles(host))
   if (host.lockout !== undefined)
-    lines.push(`locked out for ${spell(host.lockout.since.agoMs)}: ${host.lockout.sentence}`)
-  if (host.bootGraceUntil !== undefined) lines.push(`boot grace ends ${until(host.bootGraceUntil.inMs)}`)
+    lines.push(`locked out for ${durationText(host.lockout.since.agoMs)}: ${host.lockout.sentence}`)
+  if (host.bootGraceUntil !== undefined) lines.push(`boot grace ends ${formatTimeUntil(host.bootGraceUntil.inMs)}`)
   const { suspect, verified, verifying, proven = [] } = host.mapping
   const isProven = verified !== undefined || host.outlets.every((outlet) => proven.includes(outletName(outlet)))
   if (suspect !== undefined) lines.push(`outlet in doubt: ${suspect.sentence}`)
@@ -34,10 +35,10 @@ export function powerSentences({ host }: HostReport, between = '  '): string[] {
   return lines
 }
 
-function cycles({ outage, maxCycles, cyclesInDay }: HostReport['host']): string[] {
+function describeCycles({ outage, maxCycles, cyclesInDay }: HostReport['host']): string[] {
   const day = cyclesInDay === 0 ? '' : `, ${cyclesInDay} in 24 hours`
   if (outage !== undefined) {
-    const since = `started ${spell(outage.started.agoMs)} ago`
+    const since = `started ${durationText(outage.started.agoMs)} ago`
     return [`${outage.cycles} of ${maxCycles} power cycles in this outage (${since})${day}`]
   }
   return cyclesInDay === 0 ? [] : [`power-cycled ${cyclesInDay === 1 ? 'once' : `${cyclesInDay} times`} in 24 hours`]
@@ -49,5 +50,5 @@ export function isHealthy({ verdict, failures }: HostReport['host']): boolean {
 
 /** Returns the guards that hold. Unless `all` is set, it omits those that hold for every healthy host. */
 export function holdingGuards({ host, guards }: HostReport, all = false): HostReport['guards'] {
-  return guards.filter(({ code, holds }) => holds && (all || !isHealthy(host) || !OF_A_HEALTHY_HOST.has(code)))
+  return guards.filter(({ code, holds }) => holds && (all || !isHealthy(host) || !HEALTHY_HOST_GUARDS.has(code)))
 }

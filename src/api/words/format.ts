@@ -1,30 +1,30 @@
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 
-export { count, spell } from '../../core/phrase.ts'
+export { count, durationText } from '../../core/phrase.ts'
 
 /** Formats the time until a deadline, or the time by which it is overdue. */
-export function until(inMs: number): string {
-  return inMs < -1000 ? `overdue by ${spell(-inMs)}` : `in ${spell(inMs)}`
+export function formatTimeUntil(inMs: number): string {
+  return inMs < -1000 ? `overdue by ${durationText(-inMs)}` : `in ${durationText(inMs)}`
 }
 
 /** Appends the remaining time to a sentence, if there is a deadline. */
-export function withDue(sentence: string, due: { readonly inMs: number } | undefined): string {
-  return due === undefined ? sentence : `${sentence.replace(/\.$/, '')}, ${until(due.inMs)}.`
+export function appendDeadline(sentence: string, due: { readonly inMs: number } | undefined): string {
+  return due === undefined ? sentence : `${sentence.replace(/\.$/, '')}, ${formatTimeUntil(due.inMs)}.`
 }
 
-const two = (value: number) => String(value).padStart(2, '0')
+const padTwoDigits = (value: number) => String(value).padStart(2, '0')
 
 /** Formats a time as `2025-03-01 12:00:00` in the local time zone. */
 export function localTime(iso: string): string {
   const date = new Date(iso)
-  const day = `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`
+  const day = `${date.getFullYear()}-${padTwoDigits(date.getMonth() + 1)}-${padTwoDigits(date.getDate())}`
   return `${day} ${clockTime(iso)}`
 }
 
 /** Formats a time as `12:00:00` in the local time zone. */
 export function clockTime(iso: string): string {
   const date = new Date(iso)
-  return `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`
+  return `${padTwoDigits(date.getHours())}:${padTwoDigits(date.getMinutes())}:${padTwoDigits(date.getSeconds())}`
 }
 
 const BYTES = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const
@@ -47,7 +47,7 @@ export function percent(ratio: number): string {
 }
 
 /** Formats a part of a size in the unit of the total, such as `2.1 of 7.5 GiB`. */
-export function share(part: number, whole: number): string {
+export function formatUsage(part: number, whole: number): string {
   const shown = bytes(whole)
   const unit = shown.split(' ')[1] ?? 'B'
   const size = 1024 ** Math.max(0, BYTES.indexOf(unit as (typeof BYTES)[number]))

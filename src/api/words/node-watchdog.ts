@@ -1,25 +1,25 @@
-import type { NodeWatchdogStatusAnswer } from '../audit.ts'
-import { until } from './format.ts'
+import type { NodeWatchdogStatusResponse } from '../audit.ts'
+import { formatTimeUntil } from './format.ts'
 
 /**
  * Lists the facts about a node's watchdog: which process holds it, which clients feed it, and what was requested for
  * it.
  */
-export function nodeWatchdogFacts(status: NodeWatchdogStatusAnswer): [name: string, words: string][] {
+export function nodeWatchdogFacts(status: NodeWatchdogStatusResponse): [name: string, words: string][] {
   const { inside, request, trouble } = status
   const facts: [string, string][] = [
-    ['HA', haWords(status)],
-    ['device', deviceWords(status)],
-    ['clients', clientWords(status)],
+    ['HA', describeHaState(status)],
+    ['device', describeDevice(status)],
+    ['clients', describeClients(status)],
   ]
-  for (const words of unitWords(status)) facts.push(['service', words])
+  for (const words of describeUnits(status)) facts.push(['service', words])
   if (inside?.configuredModule !== undefined) facts.push(['configured', `WATCHDOG_MODULE=${inside.configuredModule}`])
-  if (request !== undefined) facts.push(['requested', requestWords(request)])
+  if (request !== undefined) facts.push(['requested', describeDisarmRequest(request)])
   for (const sentence of trouble) facts.push(['not checked', sentence])
   return facts
 }
 
-function haWords({ armed, lrm, journal }: NodeWatchdogStatusAnswer): string {
+function describeHaState({ armed, lrm, journal }: NodeWatchdogStatusResponse): string {
   const local =
     lrm === undefined
       ? ''
@@ -28,7 +28,7 @@ function haWords({ armed, lrm, journal }: NodeWatchdogStatusAnswer): string {
   return `${armed === 'unknown' ? 'unknown whether armed (before pve-ha-manager 5.1.3)' : armed}${local}${detail}`
 }
 
-function deviceWords({ inside, journal }: NodeWatchdogStatusAnswer): string {
+function describeDevice({ inside, journal }: NodeWatchdogStatusResponse): string {
   if (inside === undefined) {
     if (journal === undefined) return 'not known'
     const driver = journal.driver === undefined ? '' : `, driver '${journal.driver}'`
@@ -49,7 +49,7 @@ function deviceWords({ inside, journal }: NodeWatchdogStatusAnswer): string {
   return `${there}; ${holders.length === 0 ? 'no process holds it' : holders.join(', ')}`
 }
 
-function clientWords({ inside, journal }: NodeWatchdogStatusAnswer): string {
+function describeClients({ inside, journal }: NodeWatchdogStatusResponse): string {
   if (inside !== undefined)
     return inside.marker ? 'connected: HA feeds the watchdog, and the node is reset if HA stops' : 'none'
   if (journal === undefined) return 'not known'
@@ -57,20 +57,20 @@ function clientWords({ inside, journal }: NodeWatchdogStatusAnswer): string {
   return active ? 'HA opened the watchdog (from its journal)' : 'none in its journal'
 }
 
-function unitWords({ inside }: NodeWatchdogStatusAnswer): string[] {
+function describeUnits({ inside }: NodeWatchdogStatusResponse): string[] {
   return Object.entries(inside?.units ?? {}).map(([name, { enabled, active }]) => `${name}: ${active}, ${enabled}`)
 }
 
-export function requestWords({
+export function describeDisarmRequest({
   goal,
   forGood,
   by,
   rearm,
   settled,
   note,
-}: NonNullable<NodeWatchdogStatusAnswer['request']>): string {
-  const when = rearm === undefined ? (forGood ? 'permanently' : '') : `armed again ${until(rearm.inMs)}`
-  const stand = settled ? 'done' : 'in progress'
-  const words = [goal, when, `requested by ${by}`, stand].filter((each) => each !== '')
+}: NonNullable<NodeWatchdogStatusResponse['request']>): string {
+  const when = rearm === undefined ? (forGood ? 'permanently' : '') : `armed again ${formatTimeUntil(rearm.inMs)}`
+  const progressLabel = settled ? 'done' : 'in progress'
+  const words = [goal, when, `requested by ${by}`, progressLabel].filter((each) => each !== '')
   return `${words.join(', ')}. ${note}`
 }

@@ -1,9 +1,9 @@
-import type { PatchRunAnswer } from '../patching.ts'
+import type { PatchRunResponse } from '../patching.ts'
 import { count } from './format.ts'
 
-type Guest = PatchRunAnswer['guests'][number]
+type Guest = PatchRunResponse['guests'][number]
 
-export function patchStateOf({ state }: Guest, run: PatchRunAnswer): string {
+export function patchStateOf({ state }: Guest, run: PatchRunResponse): string {
   if (state === 'waiting' && run.state !== 'running') return 'not touched'
   return state.replace('-', ' ')
 }

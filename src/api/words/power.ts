@@ -1,6 +1,6 @@
 import { list } from '../../core/phrase.ts'
 import type { Device, Operation, Outlet, PowerRequest } from '../power.ts'
-import { spell, until } from './format.ts'
+import { durationText, formatTimeUntil } from './format.ts'
 
 export function outletName(outlet: { readonly device: string; readonly outlet: string }): string {
   return outlet.outlet === '' ? outlet.device : `${outlet.device}/${outlet.outlet}`
@@ -16,16 +16,16 @@ export function outletRemarks(outlet: Outlet): string {
     outlet.protected ? 'protected' : '',
     outlet.overLimit ? `over its limit of ${outlet.maxWatts} W` : '',
     outlet.offByUs ? 'turned off by the watchdog, will be turned on again' : '',
-    outlet.deviceTimer === undefined ? '' : `its own timer turns it on ${until(outlet.deviceTimer.inMs)}`,
+    outlet.deviceTimer === undefined ? '' : `its own timer turns it on ${formatTimeUntil(outlet.deviceTimer.inMs)}`,
     outlet.offOnPurpose === undefined ? '' : `off at the request of ${outlet.offOnPurpose.by}`,
     outlet.offByPersonSince === undefined
       ? ''
-      : `turned off ${offBy(outlet)} ${spell(outlet.offByPersonSince.agoMs)} ago`,
+      : `turned off ${describeOffCause(outlet)} ${durationText(outlet.offByPersonSince.agoMs)} ago`,
   ]
   return remarks.filter((remark) => remark !== '').join('; ')
 }
 
-function offBy({ tripped }: Outlet): string {
+function describeOffCause({ tripped }: Outlet): string {
   return tripped === undefined ? 'by hand' : `by its device (${tripped})`
 }
 
@@ -34,7 +34,7 @@ export function deviceState({ reachable, lastError }: Device): string {
   return reachable ? 'responding' : `not responding${lastError === undefined ? '' : `: ${lastError.sentence}`}`
 }
 
-const NOUN = { cycle: 'Power cycle of', off: 'Turning off', on: 'Turning on' } as const
+const OPERATION_TITLES = { cycle: 'Power cycle of', off: 'Turning off', on: 'Turning on' } as const
 
 const ORIGINS: Readonly<Record<string, string>> = {
   operator: ' requested by an operator',
@@ -44,7 +44,7 @@ const ORIGINS: Readonly<Record<string, string>> = {
 }
 
 export function operationTitle(operation: Operation): string {
-  return `${NOUN[operation.kind]} ${operation.target.replace(/^outlet:/, '')}${ORIGINS[operation.purpose] ?? ''}: ${operation.reason}`
+  return `${OPERATION_TITLES[operation.kind]} ${operation.target.replace(/^outlet:/, '')}${ORIGINS[operation.purpose] ?? ''}: ${operation.reason}`
 }
 
 /** Describes the current step of a power operation in a few words, for a progress line that is redrawn often. */
@@ -52,7 +52,7 @@ export function operationBrief(operation: Operation): string {
   if (operation.barrier === 'checking') return 'checking once more before anything is switched'
   if (operation.barrier === 'all-off') return 'turning off'
   if (operation.barrier === 'holding')
-    return operation.holdEnds === undefined ? 'off' : `off, on ${until(operation.holdEnds.inMs)}`
+    return operation.holdEnds === undefined ? 'off' : `off, on ${formatTimeUntil(operation.holdEnds.inMs)}`
   if (operation.barrier === 'stuck') return 'failed to turn on, retrying'
   return 'turning on'
 }
@@ -60,7 +60,7 @@ export function operationBrief(operation: Operation): string {
 /** Describes the power requests, except those of automatic recovery. Hosts with the same request share one line. */
 export function requestLines(requests: readonly PowerRequest[]): string[] {
   const asked = requests.filter(({ purpose }) => purpose !== 'recovery')
-  return [...Map.groupBy(asked, requestWords)].map(([words, those]) => {
+  return [...Map.groupBy(asked, describePowerRequest)].map(([words, those]) => {
     const targets = those.map(({ target }) => (target === '*' ? 'every host' : target.replace(/^outlet:/, '')))
     return `${list(targets)}: ${words}`
   })
@@ -75,11 +75,12 @@ const HANDS_OFF: Readonly<Record<string, string>> = {
 /** The reason that the page and the command line send if the user gives none. */
 export const DEFAULT_REASON = 'by hand'
 
-function requestWords({ goal, purpose, by, ends, reason }: PowerRequest): string {
-  const because = reason === '' || reason === DEFAULT_REASON ? '' : `: ${reason}`
+function describePowerRequest({ goal, purpose, by, ends, reason }: PowerRequest): string {
+  const reasonSuffix = reason === '' || reason === DEFAULT_REASON ? '' : `: ${reason}`
   // The end time is omitted, because the power failure plan keeps renewing its requests.
-  if (purpose === 'ups') return `${goal === 'hands-off' ? 'controlled' : goal} by the plan for power failures${because}`
+  if (purpose === 'ups')
+    return `${goal === 'hands-off' ? 'controlled' : goal} by the plan for power failures${reasonSuffix}`
   const what = goal === 'hands-off' ? (HANDS_OFF[purpose] ?? purpose) : goal
-  const duration = ends === undefined ? 'until further notice' : `for another ${spell(ends.inMs)}`
-  return `${what} ${duration} (requested by ${by}${because})`
+  const duration = ends === undefined ? 'until further notice' : `for another ${durationText(ends.inMs)}`
+  return `${what} ${duration} (requested by ${by}${reasonSuffix})`
 }

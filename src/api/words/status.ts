@@ -1,6 +1,6 @@
 import type { AlertingBrief } from '../alerts.ts'
 import type { Host, Status } from '../status.ts'
-import { count, spell, until } from './format.ts'
+import { count, durationText, formatTimeUntil } from './format.ts'
 import { outletName, outletRemarks } from './power.ts'
 
 export function healthySentence(hosts: readonly Host[], hasLooked: boolean): string {
@@ -9,7 +9,7 @@ export function healthySentence(hosts: readonly Host[], hasLooked: boolean): str
   return hosts.length === 1 ? `${hosts[0]?.name} is up.` : `All ${hosts.length} hosts are up.`
 }
 
-export function dryRun({ mode, dryRunForced, configuration }: Status): string[] {
+export function dryRunNotice({ mode, dryRunForced, configuration }: Status): string[] {
   if (mode === 'act') return []
   const where = configuration === 'environment' ? 'a configuration file' : configuration
   const why =
@@ -17,20 +17,20 @@ export function dryRun({ mode, dryRunForced, configuration }: Status): string[] 
   return [`DRY RUN: power cycles are only reported, not carried out. ${why}`]
 }
 
-export function isolation({ selfIsolated }: Status): string[] {
+export function isolationNotice({ selfIsolated }: Status): string[] {
   return selfIsolated === undefined
     ? []
     : [
-        `No reference has responded for ${spell(selfIsolated.agoMs)}: the watchdog itself may be cut off. Automatic power cycles are on hold.`,
+        `No reference has responded for ${durationText(selfIsolated.agoMs)}: the watchdog itself may be cut off. Automatic power cycles are on hold.`,
       ]
 }
 
 /** Lists the conditions that prevent the watchdog from assessing hosts individually. */
-export function watchTroubles(status: Status): string[] {
+export function monitoringProblems(status: Status): string[] {
   return [
     ...status.storms.map(
       ({ cluster, since }) =>
-        `Storm in ${cluster} for ${spell(since.agoMs)}: too many hosts stopped responding at the same time.`,
+        `Storm in ${cluster} for ${durationText(since.agoMs)}: too many hosts stopped responding at the same time.`,
     ),
     ...status.brokenProbes.map((probe) => `The ${probe} probe is broken.`),
   ]
@@ -42,9 +42,9 @@ export function hostRemarks(host: Host): string[] {
   const doubts = host.mapping.doubts ?? []
   const nameless = host.probes.find(({ noSuchName }) => noSuchName === true)
   const graceShown = host.holds.some(({ code }) => code === 'boot-grace')
-  const isNews = ({ code, sentence }: { readonly code: string; readonly sentence: string }) =>
+  const isNotShownElsewhere = ({ code, sentence }: { readonly code: string; readonly sentence: string }) =>
     sentence !== host.lockout?.sentence && !doubts.some((doubt) => doubt.code === code)
-  const holds = host.holds.filter(isNews)
+  const holds = host.holds.filter(isNotShownElsewhere)
   return [
     ...(host.lockout === undefined ? [] : [`locked out: ${host.lockout.sentence}`]),
     ...(host.mapping.suspect === undefined ? [] : [`mapping suspect: ${host.mapping.suspect.sentence}`]),
@@ -56,7 +56,7 @@ export function hostRemarks(host: Host): string[] {
     ...(healthy ? [] : holds.map(({ sentence }) => sentence)),
     ...(host.bootGraceUntil === undefined || healthy || graceShown
       ? []
-      : [`boot grace ends ${until(host.bootGraceUntil.inMs)}`]),
+      : [`boot grace ends ${formatTimeUntil(host.bootGraceUntil.inMs)}`]),
   ]
 }
 
@@ -68,17 +68,17 @@ export function rankOf(host: Host, remarks: readonly string[] = []): number {
   return host.verdict === 'up' && isOdd ? 3 : ORDER[host.verdict]
 }
 
-export function deliveryTroubles({ channels, failing, away = [], queued, dead, drill }: AlertingBrief): string[] {
+export function deliveryProblems({ channels, failing, away = [], queued, dead, drill }: AlertingBrief): string[] {
   return [
     ...(channels === 0 ? ['nobody is notified, since no channel is configured'] : []),
-    ...failing.map(({ channel, since }) => `channel ${channel} has been failing for ${spell(since.agoMs)}`),
+    ...failing.map(({ channel, since }) => `channel ${channel} has been failing for ${durationText(since.agoMs)}`),
     ...away.map(
-      ({ channel, server, since }) => `${server} of ${channel} has been unreachable for ${spell(since.agoMs)}`,
+      ({ channel, server, since }) => `${server} of ${channel} has been unreachable for ${durationText(since.agoMs)}`,
     ),
     ...(queued === 0 || failing.length === 0
       ? []
       : [`${count(queued, 'message')} ${queued === 1 ? 'is waiting' : 'are waiting'}`]),
     ...(dead === 0 ? [] : [`${count(dead, 'message')} never arrived (\`alerts dead\`)`]),
-    ...(drill?.ok === false ? [`the last drill, ${spell(drill.started.agoMs)} ago, FAILED`] : []),
+    ...(drill?.ok === false ? [`the last drill, ${durationText(drill.started.agoMs)} ago, FAILED`] : []),
   ]
 }

@@ -1,11 +1,11 @@
 import { count, list } from '../../core/phrase.ts'
-import type { Remark, Tone } from '../page.ts'
-import type { HostUpdateAnswer, UpdatePlan, UpdateRunAnswer, Updates } from '../updates.ts'
-import { spell } from './format.ts'
+import type { StatusMessage, Tone } from '../page.ts'
+import type { HostUpdateResponse, UpdatePlan, UpdateRunResponse, Updates } from '../updates.ts'
+import { durationText } from './format.ts'
 
 export const NOT_CONFIGURED = 'Host updates are not configured: add `updates: {}` to the configuration.'
 
-export const RUN_TONES: Record<UpdateRunAnswer['state'], Tone> = {
+export const RUN_TONES: Record<UpdateRunResponse['state'], Tone> = {
   running: 'ok',
   waiting: 'unknown',
   paused: 'warning',
@@ -18,33 +18,33 @@ export const RUN_TONES: Record<UpdateRunAnswer['state'], Tone> = {
 export function scheduleSentence({ automatic, windows, opens }: NonNullable<Updates['schedule']>): string {
   const how = automatic ? 'Updates start automatically' : 'Updates are started by hand'
   if (windows.length === 0) return `${how}.`
-  const when = opens === undefined ? 'A window is open now.' : `The next window opens in ${roughly(opens.inMs)}.`
+  const when = opens === undefined ? 'A window is open now.' : `The next window opens in ${formatEstimate(opens.inMs)}.`
   return `${how}, and run ${list(windows)}. ${when}`
 }
 
 /** Formats an estimated duration, rounded to whole minutes. */
-function roughly(ms: number): string {
-  return spell(Math.max(1, Math.round(ms / 60_000)) * 60_000)
+function formatEstimate(ms: number): string {
+  return durationText(Math.max(1, Math.round(ms / 60_000)) * 60_000)
 }
 
-export function isDone({ step, result }: Pick<HostUpdateAnswer, 'step' | 'result'>): boolean {
+export function isDone({ step, result }: Pick<HostUpdateResponse, 'step' | 'result'>): boolean {
   return step === 'finished' && (result === 'updated' || result === 'up-to-date')
 }
 
 /** Describes the progress of a run: how many hosts are done, and the estimated time left. */
-export function progressOf({ hosts, leftMs }: UpdateRunAnswer): string {
-  const left = leftMs === undefined ? '' : `, about ${roughly(leftMs)} left`
+export function progressOf({ hosts, leftMs }: UpdateRunResponse): string {
+  const left = leftMs === undefined ? '' : `, about ${formatEstimate(leftMs)} left`
   return `${hosts.filter(isDone).length} of ${count(hosts.length, 'host')} done${left}`
 }
 
-export function isAtWork({ step }: HostUpdateAnswer, { ended }: UpdateRunAnswer): boolean {
+export function isBeingUpdated({ step }: HostUpdateResponse, { ended }: UpdateRunResponse): boolean {
   return ended === undefined && step !== 'pending' && step !== 'finished'
 }
 
 /** Returns the current step of a host during the run, and its result afterwards. */
 export function hostState(
-  host: HostUpdateAnswer,
-  run: UpdateRunAnswer,
+  host: HostUpdateResponse,
+  run: UpdateRunResponse,
 ): { readonly text: string; readonly tone: Tone } {
   const { step, result } = host
   if (run.ended === undefined && step !== 'finished') {
@@ -55,7 +55,7 @@ export function hostState(
   return { text: result.replaceAll('-', ' '), tone: tones[result] }
 }
 
-export function hostDetails({ packages = 0, rebootReasons, guests }: HostUpdateAnswer): string {
+export function hostDetails({ packages = 0, rebootReasons, guests }: HostUpdateResponse): string {
   const away = guests.filter(({ step }) => step === 'away' || step === 'left').length
   return [...workOf(packages, rebootReasons), ...(away > 0 ? [`${count(away, 'guest')} away`] : [])].join(', ')
 }
@@ -67,7 +67,7 @@ function workOf(packages: number, rebootReasons: readonly string[]): string[] {
   ]
 }
 
-export function leftoverLines({ leftovers }: UpdateRunAnswer): string[] {
+export function leftoverLines({ leftovers }: UpdateRunResponse): string[] {
   return leftovers.length === 0 ? [] : [`Not undone yet: ${leftovers.join('; ')}.`]
 }
 
@@ -85,18 +85,18 @@ export function objectionCount({ objections, hosts }: UpdatePlan): number {
   return hosts.reduce((sum, host) => sum + host.objections.length, objections.length)
 }
 
-export function planVerdict(plan: UpdatePlan): Remark {
+export function planVerdict(plan: UpdatePlan): StatusMessage {
   const { hosts, startsInMs, takesMs, securityOnly } = plan
   const against = objectionCount(plan)
   if (against > 0)
     return { tone: 'critical', sentence: `${count(against, 'problem blocks', 'problems block')} an update now.` }
   const due = hosts.filter(({ steps }) => steps.length > 0).length
   if (due === 0) return { tone: 'ok', sentence: `No ${securityOnly ? 'security ' : ''}updates are due.` }
-  const when = startsInMs > 0 ? `when the window opens in ${roughly(startsInMs)}` : 'at once'
+  const when = startsInMs > 0 ? `when the window opens in ${formatEstimate(startsInMs)}` : 'at once'
   const what = `${securityOnly ? 'A security' : 'An'} update of ${count(due, 'host')}`
   return {
     tone: 'ok',
-    sentence: `${what} would start ${when} and take about ${roughly(takesMs)}. No problems were found.`,
+    sentence: `${what} would start ${when} and take about ${formatEstimate(takesMs)}. No problems were found.`,
   }
 }
 
@@ -108,7 +108,7 @@ export function plannedTitle({ host, canary, runsWatchdog, packages, rebootReaso
   if (packages === undefined) return `${name}: could not be checked`
   const work = workOf(packages.length, rebootReasons)
   if (work.length === 0) return `${name}: up to date`
-  return `${name}: ${work.join(', ')}${rebootReasons.length === 0 ? ', no reboot' : ''}${takesMs > 0 ? `, about ${roughly(takesMs)}` : ''}`
+  return `${name}: ${work.join(', ')}${rebootReasons.length === 0 ? ', no reboot' : ''}${takesMs > 0 ? `, about ${formatEstimate(takesMs)}` : ''}`
 }
 
 /** Describes what happens to the guests of a host, except for those that an objection already mentions. */

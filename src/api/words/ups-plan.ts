@@ -1,9 +1,9 @@
-import { list, spell } from '../../core/phrase.ts'
+import { durationText, list } from '../../core/phrase.ts'
 import type { Forecast, ForecastCluster, ForecastMoment } from '../../core/plan/ups/types.ts'
 import type { StagePolicy } from '../../core/state/ups-policy.ts'
-import { tame } from '../../core/visible.ts'
+import { sanitizeLine } from '../../core/visible.ts'
 
-export const NOT_OVER = 'In this forecast, the power failure is still not over after a day.'
+export const FORECAST_UNFINISHED = 'In this forecast, the power failure is still not over after a day.'
 
 export function planTitle(forecast: Forecast): string {
   const what = forecast.isLive ? 'How the power failure continues' : 'If mains failed now'
@@ -15,14 +15,14 @@ export function planTitle(forecast: Forecast): string {
 export function stageSentence(stage: StagePolicy): string {
   const { name, afterMs, chargeBelowPercent, runtimeBelowMs } = stage
   const when = [
-    ...(afterMs === undefined ? [] : [`after ${spell(afterMs)}`]),
+    ...(afterMs === undefined ? [] : [`after ${durationText(afterMs)}`]),
     ...(chargeBelowPercent === undefined ? [] : [`below ${chargeBelowPercent} % charge`]),
-    ...(runtimeBelowMs === undefined ? [] : [`with less than ${spell(runtimeBelowMs)} left`]),
+    ...(runtimeBelowMs === undefined ? [] : [`with less than ${durationText(runtimeBelowMs)} left`]),
   ]
-  return `Stage ${name}, ${when.join(' or ') || 'as late as the battery allows'}: ${stageWork(stage)}.`
+  return `Stage ${name}, ${when.join(' or ') || 'as late as the battery allows'}: ${describeStageShutdowns(stage)}.`
 }
 
-export function stageWork({ shedTags, hosts }: StagePolicy): string {
+export function describeStageShutdowns({ shedTags, hosts }: StagePolicy): string {
   const guests = shedTags.length === 0 ? [] : [`guests tagged ${list(shedTags)}`]
   const all = [...guests, ...(hosts.length > MAX_NAMED ? [`${hosts.length} hosts`] : hosts)]
   return `${list(all) || 'nothing'} ${guests.length === 0 && hosts.length <= 1 ? 'shuts' : 'shut'} down`
@@ -30,7 +30,7 @@ export function stageWork({ shedTags, hosts }: StagePolicy): string {
 
 const MAX_NAMED = 8
 
-const HA: Record<Exclude<ForecastCluster['ha'], 'nothing-managed'>, string> = {
+const HA_DESCRIPTIONS: Record<Exclude<ForecastCluster['ha'], 'nothing-managed'>, string> = {
   disarm: 'HA is disarmed before the first node shuts down, and armed again afterwards',
   ignore:
     'HA resources are set to ignored before the first node shuts down, and restored afterwards; the nodes hold their watchdogs for ten more minutes',
@@ -48,7 +48,8 @@ export function clusterSentences({ ha, why, stages }: ForecastCluster): string[]
     const votes = `${lost.leftVotes} of ${lost.neededVotes} required votes left`
     lines.push(`Quorum is lost after stage ${lost.stage} (${list(lost.hosts)}): ${votes}.`)
   }
-  if (ha !== 'nothing-managed') lines.push(`${HA[ha]}${why === undefined ? '' : `: ${tame(why)}`}.`)
+  if (ha !== 'nothing-managed')
+    lines.push(`${HA_DESCRIPTIONS[ha]}${why === undefined ? '' : `: ${sanitizeLine(why)}`}.`)
   return lines
 }
 
@@ -56,7 +57,7 @@ export function clusterSentences({ ha, why, stages }: ForecastCluster): string[]
  * The events that the forecast's timeline omits, because a table or a neighbouring line already covers them. `--json`
  * includes them.
  */
-export const ROUTINE: ReadonlySet<ForecastMoment['code']> = new Set([
+export const ROUTINE_EVENT_CODES: ReadonlySet<ForecastMoment['code']> = new Set([
   'power-outage-begun',
   'power-guest-stopped',
   'power-stage-finished',
@@ -65,7 +66,7 @@ export const ROUTINE: ReadonlySet<ForecastMoment['code']> = new Set([
 ])
 
 /** Formats the time since mains failed like a stopwatch, such as `5:00` or `1:02:30`. */
-export function clock(ms: number): string {
+export function formatElapsed(ms: number): string {
   const seconds = Math.round(ms / 1_000)
   const two = (value: number) => String(value).padStart(2, '0')
   const hours = Math.floor(seconds / 3_600)

@@ -1,5 +1,5 @@
 import type { UpsOutage, UpsUnit } from '../ups.ts'
-import { clockTime, localTime, until } from './format.ts'
+import { clockTime, formatTimeUntil, localTime } from './format.ts'
 
 type Reading = Omit<UpsUnit, 'since'>
 
@@ -29,8 +29,16 @@ export function outageSentence({ stage, started, dryRun }: UpsOutage): string {
   return `Power failure since ${localTime(started)}: ${state}${dryRun ? ' (dry-run: nothing is done)' : ''}`
 }
 
-export function stageSentence({ name, begun, finished, why, waits, postponedTo }: UpsOutage['stages'][number]): string {
-  if (postponedTo !== undefined) return `${name}: postponed to ${clockTime(postponedTo.at)}, ${until(postponedTo.inMs)}`
+export function describeStageProgress({
+  name,
+  begun,
+  finished,
+  why,
+  waits,
+  postponedTo,
+}: UpsOutage['stages'][number]): string {
+  if (postponedTo !== undefined)
+    return `${name}: postponed to ${clockTime(postponedTo.at)}, ${formatTimeUntil(postponedTo.inMs)}`
   const how = finished !== undefined ? 'finished' : begun === undefined ? 'not started' : 'in progress'
   return `${name}: ${how}${why === undefined ? '' : `, ${why}`}${waits === undefined ? '' : ` (${waits})`}`
 }

@@ -1,7 +1,7 @@
-import { WOULD_SHOW } from '../../core/reboots/advice.ts'
+import { CONFIRMING_EVIDENCE } from '../../core/reboots/advice.ts'
 import { REBOOT_CAUSES, type RebootCause } from '../../core/reboots/types.ts'
 import type { Reboot, RebootVerdictReport } from '../reboots.ts'
-import { spell } from './format.ts'
+import { durationText } from './format.ts'
 
 export const SOURCES: Readonly<Record<RebootVerdictReport['lines'][number]['source'], string>> = {
   previous: 'the previous boot',
@@ -13,22 +13,22 @@ export const SOURCES: Readonly<Record<RebootVerdictReport['lines'][number]['sour
 }
 
 /** Returns the confidence of a verdict as a suffix. An unknown cause has no confidence. */
-export function howSure({ cause, confidence }: RebootVerdictReport): string {
+export function confidenceSuffix({ cause, confidence }: RebootVerdictReport): string {
   return cause === 'abrupt-undetermined' || cause === 'cannot-tell' ? '' : `, ${confidence}`
 }
 
 /** Describes how long the node was down, if both the start and the end of the downtime are known. */
-export function downFor(verdict: RebootVerdictReport & Partial<Pick<Reboot, 'began' | 'lastLife'>>): string {
+export function downtimeSuffix(verdict: RebootVerdictReport & Partial<Pick<Reboot, 'began' | 'lastLife'>>): string {
   const { began, lastLife } = verdict
-  return began === undefined || lastLife === undefined ? '' : `; down for ${spell(lastLife.agoMs - began.agoMs)}`
+  return began === undefined || lastLife === undefined ? '' : `; down for ${durationText(lastLife.agoMs - began.agoMs)}`
 }
 
-function wouldShow(cause: RebootCause): string {
-  const what = WOULD_SHOW[cause]
+function confirmationHint(cause: RebootCause): string {
+  const what = CONFIRMING_EVIDENCE[cause]
   return what === undefined ? '' : ` To confirm this, you would need ${what}.`
 }
 
 /** Lists other causes that leave the same evidence, and what would distinguish them. */
-export function couldBe(verdict: RebootVerdictReport): string[] {
-  return verdict.couldBe.map((cause) => `${cause}: ${REBOOT_CAUSES[cause]}${wouldShow(cause)}`)
+export function describeAlternativeCauses(verdict: RebootVerdictReport): string[] {
+  return verdict.couldBe.map((cause) => `${cause}: ${REBOOT_CAUSES[cause]}${confirmationHint(cause)}`)
 }

@@ -9,19 +9,22 @@ import { failureOf, type StoreResult } from '../../store/failure.ts'
 export const MIN_PASSWORD_LENGTH = 8
 export const MAX_PASSWORD_LENGTH = 1024
 /** An account name must be short enough to fit, with its prefix, into the `by` field of an order. */
-const NAME = /^[A-Za-z0-9][\w.@-]{0,47}$/
+const ACCOUNT_NAME = /^[A-Za-z0-9][\w.@-]{0,47}$/
 const STORE_WAIT_MS = 5_000
 
-type Named = { readonly name: string; readonly role: Role }
+type NameAndRole = { readonly name: string; readonly role: Role }
 
-export async function addUser(directory: string, { password, ...user }: Named & { password: string }) {
-  return checkPassword(password) ?? add(directory, { ...user, kind: 'user', hash: await hashPassword(password) })
+export async function addUser(directory: string, { password, ...user }: NameAndRole & { password: string }) {
+  return checkPassword(password) ?? addAccount(directory, { ...user, kind: 'user', hash: await hashPassword(password) })
 }
 
 /** Creates a token and returns it. Only its hash is stored. */
-export function addToken(directory: string, named: Named & Pick<Account, 'expiresMs'>): StoreResult<{ token: string }> {
+export function addToken(
+  directory: string,
+  named: NameAndRole & Pick<Account, 'expiresMs'>,
+): StoreResult<{ token: string }> {
   const token = TOKEN_PREFIX + randomSecret()
-  const added = add(directory, { ...named, kind: 'token', hash: digest(token) })
+  const added = addAccount(directory, { ...named, kind: 'token', hash: digest(token) })
   return added.ok ? { ok: true, token } : added
 }
 
@@ -31,21 +34,21 @@ export async function setPassword(directory: string, name: string, password: str
   if (refused !== undefined) return refused
   const hash = await hashPassword(password)
   const changed = withAccounts(directory, (store) => store.setPassword(name, hash))
-  return changed.ok && !changed.value ? missing('user', name) : changed
+  return changed.ok && !changed.value ? noSuchAccount('user', name) : changed
 }
 
 export function removeAccount(directory: string, kind: AccountKind, name: string): StoreResult {
   const removed = withAccounts(directory, (store) => store.remove(kind, name))
-  return removed.ok && !removed.value ? missing(kind, name) : removed
+  return removed.ok && !removed.value ? noSuchAccount(kind, name) : removed
 }
 
 export function listAccounts(directory: string, kind: AccountKind) {
   return withAccounts(directory, (store) => store.list(kind))
 }
 
-function add(directory: string, account: Omit<Account, 'createdMs'>): StoreResult {
+function addAccount(directory: string, account: Omit<Account, 'createdMs'>): StoreResult {
   const { kind, name } = account
-  if (!NAME.test(name)) {
+  if (!ACCOUNT_NAME.test(name)) {
     return failure(
       'invalid',
       'A name must start with a letter or digit, and may have up to 48 letters (a to z), digits and the characters . @ _ -',
@@ -56,7 +59,7 @@ function add(directory: string, account: Omit<Account, 'createdMs'>): StoreResul
   return failure('exists', `A ${kind} called ${name} already exists: choose another name, or remove it first.`)
 }
 
-function missing(kind: AccountKind, name: string) {
+function noSuchAccount(kind: AccountKind, name: string) {
   return failure('missing', `There is no ${kind} called ${name}; \`${kind}s list\` shows the names.`)
 }
 

@@ -1,23 +1,23 @@
 import { hostname } from 'node:os'
 import type { AlertingConfiguration } from '../../config/alerting.ts'
 import { toAlertPolicy } from '../../config/alerting.ts'
-import type { Incoming } from '../../core/alert-catalog/types.ts'
-import { type HealthProof, proveHealth } from '../../core/alerts/heartbeats/proof.ts'
+import type { InboxItem } from '../../core/alert-catalog/types.ts'
+import { evaluateHealth, type HealthResult } from '../../core/alerts/heartbeats/proof.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { AlertPath } from '../../engine/alerting/alert-path.ts'
 import { HeartbeatsIn } from '../../engine/alerting/heartbeats/heartbeats-in.ts'
 import { type HeartbeatOut, HeartbeatsOut } from '../../engine/alerting/heartbeats/heartbeats-out.ts'
 import type { AlertObservation, AlertPathParts, DrillSettings, LogLevel } from '../../engine/alerting/parts.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
-import type { HookGate } from '../../ports/alerting.ts'
+import type { WebhookAuth } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { RelayPeer } from '../../ports/relay-peer.ts'
-import { REGISTRIES, registered } from '../registry.ts'
+import { lookUpDriver, REGISTRIES } from '../registry.ts'
 import { type Channels, createChannels } from './create-channels.ts'
 import { healthFacts } from './health-facts.ts'
 import { hookGate } from './hook-gate.ts'
-import { minuteOfDay, ownTimeZone } from './local-time.ts'
-import { lettersGone, observedInput } from './observed.ts'
+import { localTimeZone, minuteOfDay } from './local-time.ts'
+import { deadLettersClearedInput, observedInput } from './observed.ts'
 
 export type AlertServiceParts = {
   readonly clock: Clock
@@ -53,7 +53,7 @@ export async function loadSenders(configuration: AlertingConfiguration, pace: nu
 }
 
 /** The interval at which dead letters are counted, so that their alert resolves once they are gone. */
-const COUNT_LETTERS_MS = 60_000
+const DEAD_LETTER_CHECK_MS = 60_000
 
 /** Builds the alert path and the heartbeats from the configuration, and updates them on each reload. */
 export class AlertService {
@@ -61,11 +61,11 @@ export class AlertService {
   readonly #parts: AlertServiceParts
   readonly #heartbeatsIn: HeartbeatsIn
   readonly #heartbeatsOut: HeartbeatsOut
-  readonly #withLetters = new Set<string>()
+  readonly #channelsWithDeadLetters = new Set<string>()
   #configuration: AlertingConfiguration
-  #gate: HookGate
+  #gate: WebhookAuth
   #drillsSinceMs: number
-  #letters: NodeJS.Timeout | undefined
+  #deadLetterTimer: NodeJS.Timeout | undefined
 
   constructor(parts: AlertServiceParts) {
     const { clock, store, configuration, senders, log } = parts
@@ -97,7 +97,7 @@ export class AlertService {
       minuteOfDay,
       heartbeatsIn: this.#heartbeatsIn,
       heartbeatsOut: () => this.#heartbeatsOut.status(),
-      onObserved: (observation) => this.#observed(observation),
+      onObserved: (observation) => this.#handleObservation(observation),
       log,
       ...pathSettings(configuration, senders, parts.pageUrl),
     })
@@ -107,11 +107,11 @@ export class AlertService {
     this.path.start()
     this.#heartbeatsIn.start()
     this.#heartbeatsOut.start()
-    this.#letters = setInterval(() => this.#countLetters(), COUNT_LETTERS_MS)
+    this.#deadLetterTimer = setInterval(() => this.#checkDeadLetters(), DEAD_LETTER_CHECK_MS)
   }
 
   async stop(signal: AbortSignal): Promise<void> {
-    clearInterval(this.#letters)
+    clearInterval(this.#deadLetterTimer)
     await Promise.all([this.#heartbeatsIn.close(), this.#heartbeatsOut.close()])
     await this.path.stop(signal)
   }
@@ -125,12 +125,12 @@ export class AlertService {
     this.#heartbeatsOut.reconfigure(senders.heartbeats)
   }
 
-  gate(): HookGate {
+  gate(): WebhookAuth {
     return this.#gate
   }
 
   /** Handles the alerts that the core raised. If they could not be committed to the inbox, they are sent directly. */
-  take(incoming: readonly Incoming[], committed: boolean): void {
+  take(incoming: readonly InboxItem[], committed: boolean): void {
     if (committed) this.path.wake()
     else this.path.notifyDirectly(incoming)
   }
@@ -139,7 +139,7 @@ export class AlertService {
     this.#heartbeatsOut.healthMayHaveChanged()
   }
 
-  proof(): HealthProof {
+  proof(): HealthResult {
     const { clock, store, state, health } = this.#parts
     const now = clock.now()
     const facts = healthFacts({
@@ -151,15 +151,15 @@ export class AlertService {
       drillEveryMs: drillOf(this.#configuration)?.everyMs ?? 0,
       drillsSinceMs: this.#drillsSinceMs,
     })
-    return proveHealth(facts, now.monoMs)
+    return evaluateHealth(facts, now.monoMs)
   }
 
-  #observed(observation: AlertObservation): void {
+  #handleObservation(observation: AlertObservation): void {
     const { feed, log } = this.#parts
     const input = observedInput(observation)
     if (input === undefined) log('error', observation.sentence)
     else feed(input)
-    if (observation.code === 'dead-letter') this.#withLetters.add(observation.channel ?? '')
+    if (observation.code === 'dead-letter') this.#channelsWithDeadLetters.add(observation.channel ?? '')
     this.healthMayHaveChanged()
   }
 
@@ -167,10 +167,10 @@ export class AlertService {
    * Tracks which channels have dead letters, including letters from before a restart, which the alert path does not
    * report.
    */
-  #countLetters(): void {
+  #checkDeadLetters(): void {
     for (const { channel, dead } of this.path.status().channels) {
-      if (dead > 0) this.#withLetters.add(channel)
-      else if (this.#withLetters.delete(channel)) this.#parts.feed(lettersGone(channel))
+      if (dead > 0) this.#channelsWithDeadLetters.add(channel)
+      else if (this.#channelsWithDeadLetters.delete(channel)) this.#parts.feed(deadLettersClearedInput(channel))
     }
   }
 }
@@ -182,7 +182,7 @@ function pathSettings(configuration: AlertingConfiguration, { channels, peer }: 
     policy: { ...toAlertPolicy(configuration, policies), pageUrl },
     channels: notifiers,
     sender: senderOf(configuration),
-    timeZone: ownTimeZone(),
+    timeZone: localTimeZone(),
     drill: drillOf(configuration),
     peer,
   }
@@ -199,7 +199,7 @@ function drillOf({ alerts, channels }: AlertingConfiguration): DrillSettings | u
 
 async function createHeartbeat(heartbeat: AlertingConfiguration['heartbeats'][number]): Promise<HeartbeatOut> {
   const { name, type, everyMs, settings } = heartbeat
-  const driver = registered(REGISTRIES.heartbeats, type)
+  const driver = lookUpDriver(REGISTRIES.heartbeats, type)
   const { callsAPeriod = 1, maxPerMinute } = driver
   return { sender: await driver.create(name, settings), everyMs: everyMs / callsAPeriod, maxPerMinute }
 }

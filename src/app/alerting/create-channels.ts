@@ -3,13 +3,13 @@ import { URL_CHANNEL } from '../../config/schema/channels.ts'
 import type { Secret } from '../../config/secret.ts'
 import type { ChannelPolicy, Rate } from '../../core/alerts/policy.ts'
 import type { ChannelDriver, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { REGISTRIES, registered } from '../registry.ts'
+import { lookUpDriver, REGISTRIES } from '../registry.ts'
 import { driverOfUrl, UrlNotifier } from './url-notifier.ts'
 
 export type Channels = { readonly notifiers: readonly Notifier[]; readonly policies: readonly ChannelPolicy[] }
 
 /** This rate is slow enough for any service. It applies to a channel whose URL cannot be read yet. */
-const CAREFUL: Rate = { burst: 1, refillMs: 5_000 }
+const CONSERVATIVE_RATE: Rate = { burst: 1, refillMs: 5_000 }
 
 /** Creates the configured channels without sending anything. `pace` is the speed of the alert path's clock. */
 export async function createChannels(configured: readonly ChannelConfiguration[], pace: number): Promise<Channels> {
@@ -23,24 +23,24 @@ export async function createChannels(configured: readonly ChannelConfiguration[]
   }
 }
 
-type Created = { readonly notifier: Notifier; readonly policy: ChannelPolicy }
+type CreatedChannel = { readonly notifier: Notifier; readonly policy: ChannelPolicy }
 
-async function create(channel: ChannelConfiguration): Promise<Created> {
+async function create(channel: ChannelConfiguration): Promise<CreatedChannel> {
   const { name, type, settings } = channel
-  if (type === URL_CHANNEL) return byUrl(channel, (settings as { url: Secret }).url)
-  const driver = registered(REGISTRIES.channels, type)
+  if (type === URL_CHANNEL) return createUrlChannel(channel, (settings as { url: Secret }).url)
+  const driver = lookUpDriver(REGISTRIES.channels, type)
   return { notifier: await driver.create(name, settings), policy: policyOf(channel, driver) }
 }
 
-async function byUrl(channel: ChannelConfiguration, url: Secret): Promise<Created> {
+async function createUrlChannel(channel: ChannelConfiguration, url: Secret): Promise<CreatedChannel> {
   const driver = driverOfUrl(url)
-  const known = driver.ok ? driver.driver : { type: URL_CHANNEL, rate: CAREFUL }
+  const known = driver.ok ? driver.driver : { type: URL_CHANNEL, rate: CONSERVATIVE_RATE }
   return { notifier: await UrlNotifier.create(channel.name, url), policy: policyOf(channel, known) }
 }
 
-type Known = Pick<ChannelDriver, 'type' | 'rate' | 'local' | 'loops'>
+type DriverDefaults = Pick<ChannelDriver, 'type' | 'rate' | 'local' | 'loops'>
 
-function policyOf(channel: ChannelConfiguration, known: Known): ChannelPolicy {
+function policyOf(channel: ChannelConfiguration, known: DriverDefaults): ChannelPolicy {
   return {
     name: channel.name,
     type: known.type,

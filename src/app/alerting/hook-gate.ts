@@ -1,7 +1,7 @@
 import { hash, timingSafeEqual } from 'node:crypto'
 import type { AlertingConfiguration, HooksConfiguration } from '../../config/alerting.ts'
 import { type Revealable, SecretMissing } from '../../config/secret.ts'
-import type { HookGate } from '../../ports/alerting.ts'
+import type { WebhookAuth } from '../../ports/alerting.ts'
 
 const DEFAULT_MAX_BODY_BYTES = 4 * 1024 * 1024
 
@@ -9,13 +9,13 @@ const DEFAULT_MAX_BODY_BYTES = 4 * 1024 * 1024
  * Returns the authentication checks for incoming alerts. Secrets are read on each request, so that a rotated file takes
  * effect, and an unreadable secret rejects every request. All comparisons run in constant time.
  */
-export function hookGate({ hooks, relay, expectations }: AlertingConfiguration): HookGate {
+export function hookGate({ hooks, relay, expectations }: AlertingConfiguration): WebhookAuth {
   const own = new Map(expectations.flatMap(({ name, token }) => (token === undefined ? [] : [[name, token] as const])))
-  const general = hooks === undefined ? undefined : allowedBy(hooks)
+  const general = hooks === undefined ? undefined : credentialCheck(hooks)
   const some = general !== undefined || own.size > 0
-  const checkHeartbeat: HookGate['checkHeartbeat'] = (name, header, query) => {
+  const checkHeartbeat: WebhookAuth['checkHeartbeat'] = (name, header, query) => {
     const token = own.get(name)
-    if (token !== undefined) return isBearer(header, token) || isSame(query, token)
+    if (token !== undefined) return isBearer(header, token) || matchesSecret(query, token)
     return general?.(header, query) ?? false
   }
   return {
@@ -26,16 +26,16 @@ export function hookGate({ hooks, relay, expectations }: AlertingConfiguration):
   }
 }
 
-function allowedBy({ token, username, password }: HooksConfiguration): NonNullable<HookGate['check']> {
+function credentialCheck({ token, username, password }: HooksConfiguration): NonNullable<WebhookAuth['check']> {
   return (header, query) => {
-    if (token !== undefined && (isBearer(header, token) || isSame(query, token))) return true
+    if (token !== undefined && (isBearer(header, token) || matchesSecret(query, token))) return true
     return username !== undefined && password !== undefined && isBasic(header, username, password)
   }
 }
 
 function isBearer(header: string | undefined, token: Revealable): boolean {
   const shown = /^Bearer +(\S+)$/i.exec(header ?? '')?.[1]
-  return isSame(shown, token)
+  return matchesSecret(shown, token)
 }
 
 function isBasic(header: string | undefined, username: string, password: Revealable): boolean {
@@ -44,15 +44,15 @@ function isBasic(header: string | undefined, username: string, password: Reveala
   const shown = Buffer.from(encoded, 'base64').toString('utf8')
   const colon = shown.indexOf(':')
   if (colon < 0) return false
-  const right = isSame(shown.slice(colon + 1), password)
-  return same(shown.slice(0, colon), username) && right
+  const right = matchesSecret(shown.slice(colon + 1), password)
+  return constantTimeEqual(shown.slice(0, colon), username) && right
 }
 
-function isSame(shown: string | undefined, secret: Revealable): boolean {
+function matchesSecret(shown: string | undefined, secret: Revealable): boolean {
   if (shown === undefined) return false
   try {
     const wanted = secret.reveal()
-    return wanted !== '' && same(shown, wanted)
+    return wanted !== '' && constantTimeEqual(shown, wanted)
   } catch (error) {
     if (error instanceof SecretMissing) return false
     throw error
@@ -60,7 +60,7 @@ function isSame(shown: string | undefined, secret: Revealable): boolean {
 }
 
 /** Compares the digests of two strings, because `timingSafeEqual` requires inputs of equal length. */
-function same(shown: string, wanted: string): boolean {
+function constantTimeEqual(shown: string, wanted: string): boolean {
   return timingSafeEqual(digest(shown), digest(wanted))
 }
 

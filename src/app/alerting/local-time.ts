@@ -1,7 +1,7 @@
 import { dayOf } from '../../core/updates/windows.ts'
 
 /** Returns the time zone of this machine, or undefined if it is UTC. */
-export function ownTimeZone(): string | undefined {
+export function localTimeZone(): string | undefined {
   // The first use of Intl loads 8 MB of ICU data, so a machine on UTC avoids it.
   const year = new Date().getUTCFullYear()
   if ([0, 6].every((month) => new Date(year, month).getTimezoneOffset() === 0)) return undefined

@@ -2,10 +2,10 @@ import type { ObservedName } from '../../core/alert-catalog/table.ts'
 import type { Input } from '../../core/state/types.ts'
 import type { AlertObservation } from '../../engine/alerting/parts.ts'
 
-type Meaning = { readonly name: ObservedName; readonly holds: boolean }
+type AlertChange = { readonly name: ObservedName; readonly holds: boolean }
 
 /** Maps each observation of the alert path to the watchdog alert that it fires or resolves. */
-const MEANINGS: Readonly<Partial<Record<AlertObservation['code'], Meaning>>> = {
+const ALERT_CHANGES: Readonly<Partial<Record<AlertObservation['code'], AlertChange>>> = {
   'channel-failing': { name: 'WatchdogChannelFailing', holds: true },
   'channel-works': { name: 'WatchdogChannelFailing', holds: false },
   'dead-letter': { name: 'WatchdogDeadLetters', holds: true },
@@ -18,13 +18,13 @@ const MEANINGS: Readonly<Partial<Record<AlertObservation['code'], Meaning>>> = {
 
 /** Converts an observation to an input of the core. Returns undefined if the observation is only logged. */
 export function observedInput({ code, sentence, channel }: AlertObservation): Input | undefined {
-  const meaning = MEANINGS[code]
+  const meaning = ALERT_CHANGES[code]
   if (meaning === undefined) return undefined
   return { kind: 'observed', ...meaning, subject: channel ?? '', sentence }
 }
 
 /** Returns the input that resolves the dead-letter alert of a channel. */
-export function lettersGone(channel: string): Input {
+export function deadLettersClearedInput(channel: string): Input {
   const sentence = `${channel} has no dead letters left.`
   return { kind: 'observed', name: 'WatchdogDeadLetters', subject: channel, holds: false, sentence }
 }

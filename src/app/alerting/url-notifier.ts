@@ -45,11 +45,11 @@ export function settingsOfUrl(secret: Revealable): unknown {
 export class UrlNotifier implements Notifier {
   readonly name: string
   readonly #url: Revealable
-  #made: Notifier | undefined
+  #delegate: Notifier | undefined
 
   static async create(name: string, url: Revealable): Promise<UrlNotifier> {
     const notifier = new UrlNotifier(name, url)
-    await notifier.#tryToMake()
+    await notifier.#ensureDelegate()
     return notifier
   }
 
@@ -59,38 +59,38 @@ export class UrlNotifier implements Notifier {
   }
 
   get type(): string {
-    return this.#made?.type ?? 'url'
+    return this.#delegate?.type ?? 'url'
   }
 
   get edits(): Notifier['edits'] {
-    return this.#made?.edits ?? false
+    return this.#delegate?.edits ?? false
   }
 
   async send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    const trouble = await this.#tryToMake().catch((error) =>
+    const trouble = await this.#ensureDelegate().catch((error) =>
       refused('agent-failed', 'later', `the integration could not be loaded (${error?.code ?? error?.name})`),
     )
     if (trouble !== undefined) return trouble
-    return (this.#made as Notifier).send(request, signal)
+    return (this.#delegate as Notifier).send(request, signal)
   }
 
   get servers(): Notifier['servers'] {
-    return this.#made?.servers
+    return this.#delegate?.servers
   }
 
   get readBack(): Notifier['readBack'] {
-    return this.#made?.readBack?.bind(this.#made)
+    return this.#delegate?.readBack?.bind(this.#delegate)
   }
 
   async close(): Promise<void> {
-    await this.#made?.close()
+    await this.#delegate?.close()
   }
 
-  async #tryToMake(): Promise<SendOutcome | undefined> {
-    if (this.#made !== undefined) return undefined
+  async #ensureDelegate(): Promise<SendOutcome | undefined> {
+    if (this.#delegate !== undefined) return undefined
     const read = readUrl(this.#url)
     if (!read.ok) return refused(read.code, 'later', read.sentence)
-    this.#made = await read.driver.create(this.name, read.settings)
+    this.#delegate = await read.driver.create(this.name, read.settings)
     return undefined
   }
 }

@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { formatProblems } from '../../config/problem.ts'
 import { risks } from '../../config/risks/risks.ts'
 import { loadConfiguration } from './load.ts'
-import { lookAround } from './surroundings.ts'
+import { inspectMachine } from './surroundings.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'watchdog-config-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -65,6 +65,8 @@ describe('loadConfiguration', () => {
     writeFileSync(file, 'mode: dry-run\n')
     chmodSync(file, 0o666)
     const loaded = loadConfiguration({ file, env: {} })
-    expect(loaded.ok && risks(loaded.configuration, lookAround()).map(({ code }) => code)).toContain('file-writable')
+    expect(loaded.ok && risks(loaded.configuration, inspectMachine()).map(({ code }) => code)).toContain(
+      'file-writable',
+    )
   })
 })

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { type Environment, givenVariables } from '../../config/environment/variables.ts'
-import { type Loaded, loadConfiguration as load } from '../../config/load.ts'
-import { locateFile, USUAL_FILES } from '../../config/locate.ts'
+import { type LoadResult, loadConfiguration as load } from '../../config/load.ts'
+import { DEFAULT_CONFIG_FILES, locateFile } from '../../config/locate.ts'
 import { REGISTRIES } from '../registry.ts'
 import { readConfigurationFile } from './read-file.ts'
 import { addServiceEnvironment } from './service.ts'
@@ -15,12 +15,12 @@ export type LoadOptions = {
 }
 
 /** Loads the configuration from the file and the environment, and reports all problems at once. */
-export function loadConfiguration({ file, text, env }: LoadOptions): Loaded {
+export function loadConfiguration({ file, text, env }: LoadOptions): LoadResult {
   if (text !== undefined) return load({ file, text, env }, REGISTRIES)
   const located = locateFile(file, env, existsSync)
   if (located.how === 'none') {
     if (givenVariables(env).length > 0) return load({ env }, REGISTRIES)
-    const message = `there is no configuration: neither ${USUAL_FILES.join(' nor ')} exists; \`proxmox-watchdog init\` writes one, and --config names another`
+    const message = `there is no configuration: neither ${DEFAULT_CONFIG_FILES.join(' nor ')} exists; \`proxmox-watchdog init\` writes one, and --config names another`
     return { ok: false, problems: [{ path: '', message }] }
   }
   addServiceEnvironment(located.file, env)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { deserialize, serialize } from 'node:v8'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { loadConfiguration } from './load.ts'
-import { answerOf, briefly, readApart, takeAnswer } from './read-apart.ts'
+import { decodeReply, encodeReply, readInChildProcess, summarizeProblems } from './read-apart.ts'
 
 let folder: string
 beforeAll(() => {
@@ -24,9 +24,9 @@ test('every example configuration arrives unchanged from the child process, with
   const files = readdirSync('examples').filter((name) => name.endsWith('.yaml'))
   for (const file of files.map((name) => join('examples', name))) {
     const loaded = loadConfiguration({ file, env: {} })
-    if (!loaded.ok) throw new Error(briefly(loaded.problems))
-    const answer = deserialize(serialize(answerOf(loaded, new Set(), {})))
-    expect(takeAnswer(answer), file).toStrictEqual({ ok: true, configuration: loaded.configuration })
+    if (!loaded.ok) throw new Error(summarizeProblems(loaded.problems))
+    const answer = deserialize(serialize(encodeReply(loaded, new Set(), {})))
+    expect(decodeReply(answer), file).toStrictEqual({ ok: true, configuration: loaded.configuration })
   }
 })
 
@@ -36,7 +36,10 @@ describe('a configuration that is read in a process of its own', () => {
     const wrong = join(folder, 'wrong.yaml')
     // The file has more problems than a function call can take as arguments.
     writeFileSync(wrong, `hosts: []\n${Array.from({ length: 130_000 }, (_, i) => `unknown${i}: 1\n`).join('')}`)
-    const [read, refused] = await Promise.all([readApart(good, env(), never), readApart(wrong, env(), never)])
+    const [read, refused] = await Promise.all([
+      readInChildProcess(good, env(), never),
+      readInChildProcess(wrong, env(), never),
+    ])
     const loaded = loadConfiguration({ file: good, env: env() })
     expect(read).toStrictEqual({ ok: true, configuration: loaded.ok && loaded.configuration })
     expect(refused).toMatchObject({ ok: false, sentence: expect.stringMatching(/`unknown0` is not a known key/) })
@@ -50,7 +53,7 @@ describe('a configuration that is read in a process of its own', () => {
     const pipe = join(folder, 'pipe')
     execFileSync('mkfifo', [pipe])
     const stop = new AbortController()
-    const reading = readApart(pipe, env(), stop.signal)
+    const reading = readInChildProcess(pipe, env(), stop.signal)
     stop.abort()
     expect(await reading).toEqual({ ok: false, sentence: 'the watchdog is stopping.' })
   })

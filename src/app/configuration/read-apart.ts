@@ -1,17 +1,17 @@
 import { fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import type { Configuration } from '../../config/configuration.ts'
-import type { Loaded } from '../../config/load.ts'
+import type { LoadResult } from '../../config/load.ts'
 import type { Path } from '../../config/path.ts'
 import { formatProblem, type Problem } from '../../config/problem.ts'
 import { Secret } from '../../config/secret.ts'
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import type { Result } from '../../core/result.ts'
 
 /** The result of reading the configuration in the background. */
-export type ReadAgain = Result<{ configuration: Configuration }>
+export type ReloadedConfiguration = Result<{ configuration: Configuration }>
 
-type Answer = { readonly addedEnv: Readonly<Record<string, string>> } & Result<{
+type ReaderReply = { readonly addedEnv: Readonly<Record<string, string>> } & Result<{
   configuration: Configuration
   secrets: readonly Path[]
 }>
@@ -35,8 +35,12 @@ const NODE_FLAGS = [
  * Reads the configuration in a child process, so that a large or slow file never delays a round and its memory is
  * released afterwards. Variables from the service's environment file are added to `env`.
  */
-export function readApart(file: string | undefined, env: NodeJS.ProcessEnv, signal: AbortSignal): Promise<ReadAgain> {
-  const { promise, resolve } = Promise.withResolvers<ReadAgain>()
+export function readInChildProcess(
+  file: string | undefined,
+  env: NodeJS.ProcessEnv,
+  signal: AbortSignal,
+): Promise<ReloadedConfiguration> {
+  const { promise, resolve } = Promise.withResolvers<ReloadedConfiguration>()
   const refuse = (sentence: string) => resolve({ ok: false, sentence })
   const child = fork(PROGRAM, file === undefined ? [] : [file], {
     env,
@@ -45,14 +49,14 @@ export function readApart(file: string | undefined, env: NodeJS.ProcessEnv, sign
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
   })
   const late = setTimeout(() => {
-    refuse(`reading it took longer than ${spell(MAX_READ_MS)} and was aborted.`)
+    refuse(`reading it took longer than ${durationText(MAX_READ_MS)} and was aborted.`)
   }, MAX_READ_MS)
   const stopped = () => refuse('the watchdog is stopping.')
   signal.addEventListener('abort', stopped, { once: true })
   if (signal.aborted) stopped()
-  child.on('message', (answer: Answer) => {
+  child.on('message', (answer: ReaderReply) => {
     Object.assign(env, answer.addedEnv)
-    resolve(takeAnswer(answer))
+    resolve(decodeReply(answer))
   })
   child.on('error', ({ message }) => refuse(`it could not be read in a separate process (${message}).`))
   child.on('exit', () =>
@@ -69,21 +73,21 @@ export function readApart(file: string | undefined, env: NodeJS.ProcessEnv, sign
  * Builds the reply of the child process. Only plain data can cross the IPC channel, so secrets are sent as references
  * together with their paths.
  */
-export function answerOf(loaded: Loaded, before: ReadonlySet<string>, env: NodeJS.ProcessEnv): Answer {
+export function encodeReply(loaded: LoadResult, before: ReadonlySet<string>, env: NodeJS.ProcessEnv): ReaderReply {
   const added = Object.entries(env).filter((entry): entry is [string, string] => !before.has(entry[0]))
   const addedEnv = Object.fromEntries(added)
-  if (!loaded.ok) return { ok: false, sentence: briefly(loaded.problems), addedEnv }
+  if (!loaded.ok) return { ok: false, sentence: summarizeProblems(loaded.problems), addedEnv }
   const { configuration } = loaded
-  return { ok: true, configuration, secrets: placesOfSecrets(configuration, []), addedEnv }
+  return { ok: true, configuration, secrets: secretPaths(configuration, []), addedEnv }
 }
 
-export function takeAnswer(answer: Answer): ReadAgain {
+export function decodeReply(answer: ReaderReply): ReloadedConfiguration {
   if (!answer.ok) return { ok: false, sentence: answer.sentence }
-  return { ok: true, configuration: withSecrets(answer.configuration, answer.secrets) }
+  return { ok: true, configuration: restoreSecrets(answer.configuration, answer.secrets) }
 }
 
 /** Shortens a list of problems to fit one log message, because a badly broken file has a problem on every line. */
-export function briefly(problems: readonly Problem[]): string {
+export function summarizeProblems(problems: readonly Problem[]): string {
   const sentences = problems.slice(0, MAX_PROBLEMS).map((problem) => {
     const sentence = formatProblem(problem)
     return sentence.length > MAX_PROBLEM_CHARACTERS ? `${sentence.slice(0, MAX_PROBLEM_CHARACTERS)}...` : sentence
@@ -94,14 +98,14 @@ export function briefly(problems: readonly Problem[]): string {
   return sentences.join(' ')
 }
 
-function placesOfSecrets(value: unknown, path: Path): Path[] {
+function secretPaths(value: unknown, path: Path): Path[] {
   if (value instanceof Secret) return [path]
   if (typeof value !== 'object' || value === null) return []
-  return Object.entries(value).flatMap(([key, inner]) => placesOfSecrets(inner, [...path, key]))
+  return Object.entries(value).flatMap(([key, inner]) => secretPaths(inner, [...path, key]))
 }
 
 /** Restores the Secret objects that arrived as plain data. */
-function withSecrets(configuration: Configuration, places: readonly Path[]): Configuration {
+function restoreSecrets(configuration: Configuration, places: readonly Path[]): Configuration {
   for (const place of places) {
     let holder = configuration as unknown as Record<string, unknown>
     for (const step of place.slice(0, -1)) holder = holder[step] as Record<string, unknown>

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs'
 import { loadConfiguration } from './load.ts'
-import { answerOf } from './read-apart.ts'
+import { encodeReply } from './read-apart.ts'
 
 // This child process reads the configuration once, sends it to the daemon and exits.
 
 /** Makes the OOM killer choose this process rather than the watchdog. */
-function goFirst(): void {
+function raiseOomScore(): void {
   try {
     writeFileSync('/proc/self/oom_score_adj', '900')
   } catch {
@@ -13,7 +13,7 @@ function goFirst(): void {
   }
 }
 
-goFirst()
+raiseOomScore()
 // Closing a terminal sends SIGHUP to every process, but only the daemon should handle it.
 process.on('SIGHUP', () => undefined)
 process.on('disconnect', () => process.exit())
@@ -21,4 +21,4 @@ process.on('disconnect', () => process.exit())
 const file = process.argv[2]
 const before = new Set(Object.keys(process.env))
 const loaded = loadConfiguration({ file, env: process.env })
-process.send?.(answerOf(loaded, before, process.env), () => process.disconnect())
+process.send?.(encodeReply(loaded, before, process.env), () => process.disconnect())

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { passedOver, readEnvironmentFile } from './service.ts'
+import { ignoredBySystemd, readEnvironmentFile } from './service.ts'
 
 it('the environment file of the service is parsed as systemd parses it', () => {
   const text = `# a comment
@@ -30,6 +30,6 @@ it.each([
   ['a mark before a comment', Buffer.from('\uFEFF# a\nA=1\n'), undefined],
   ['a code page in a comment', Buffer.from('# \xfc\nA=1\n', 'latin1'), undefined],
 ])('the parts of an environment file that systemd ignores are detected: %s', (_, bytes, words) => {
-  if (words === undefined) expect(passedOver(bytes)).toBeUndefined()
-  else expect(passedOver(bytes)).toContain(words)
+  if (words === undefined) expect(ignoredBySystemd(bytes)).toBeUndefined()
+  else expect(ignoredBySystemd(bytes)).toContain(words)
 })

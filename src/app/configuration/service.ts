@@ -26,7 +26,7 @@ export function addServiceEnvironment(file: string, env: NodeJS.ProcessEnv): voi
 /** Describes the part of the service's environment file that looks correct but that systemd ignores, if any. */
 export function environmentTrouble(): { readonly file: string; readonly words: string } | undefined {
   try {
-    const words = passedOver(readFileSync(SERVICE_ENVIRONMENT))
+    const words = ignoredBySystemd(readFileSync(SERVICE_ENVIRONMENT))
     return words === undefined ? undefined : { file: SERVICE_ENVIRONMENT, words }
   } catch {
     return undefined
@@ -37,7 +37,7 @@ export function environmentTrouble(): { readonly file: string; readonly words: s
  * Describes what systemd ignores in an environment file. According to its src/basic/env-file.c, one NUL byte or one
  * invalid UTF-8 character makes it ignore the whole file.
  */
-export function passedOver(bytes: Uint8Array): string | undefined {
+export function ignoredBySystemd(bytes: Uint8Array): string | undefined {
   if (bytes.includes(0)) return 'all of it, since it is in UTF-16'
   if (!isUtf8(bytes)) {
     const lines = Buffer.from(bytes)

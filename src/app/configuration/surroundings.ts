@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
-import type { Surroundings } from '../../config/risks/risk.ts'
+import type { MachineFacts } from '../../config/risks/risk.ts'
 import { settingsOfUrl, troubleWithUrl } from '../alerting/url-notifier.ts'
 import { defaultGateway } from '../default-gateway.ts'
 import { environmentTrouble, serviceMayRead } from './service.ts'
@@ -13,11 +13,11 @@ export function ownAddresses(): string[] {
 }
 
 /** Collects the facts about this machine that the configuration warnings need. */
-export function lookAround(): Surroundings {
+export function inspectMachine(): MachineFacts {
   return {
     ownAddresses: ownAddresses(),
     hostName: hostname(),
-    guest: guest(),
+    guest: detectGuestType(),
     gateway: defaultGateway() ?? 'none',
     fileMode,
     serviceMayRead,
@@ -35,12 +35,12 @@ function fileMode(file: string): number | undefined {
 /**
  * Detects whether this machine is a Proxmox guest. systemd reports the container type, and QEMU appears as the vendor.
  */
-function guest(): Surroundings['guest'] {
-  if (says('/run/systemd/container', 'lxc')) return 'container'
-  return says('/sys/class/dmi/id/sys_vendor', 'QEMU') ? 'virtual machine' : undefined
+function detectGuestType(): MachineFacts['guest'] {
+  if (fileEquals('/run/systemd/container', 'lxc')) return 'container'
+  return fileEquals('/sys/class/dmi/id/sys_vendor', 'QEMU') ? 'virtual machine' : undefined
 }
 
-function says(file: string, word: string): boolean {
+function fileEquals(file: string, word: string): boolean {
   try {
     return readFileSync(file, 'utf8').trim() === word
   } catch {

@@ -1,6 +1,6 @@
 import type { Configuration } from '../../config/configuration.ts'
 import { configurationJsonSchema } from '../../config/json-schema.ts'
-import type { Written } from '../../config/load.ts'
+import type { RawConfiguration } from '../../config/load.ts'
 import { renderReference } from '../../config/reference/reference.ts'
 import { showConfiguration as show } from '../../config/show.ts'
 import { REGISTRIES } from '../registry.ts'
@@ -13,7 +13,7 @@ export function schemaText(): string {
 /** Returns the effective configuration as YAML for `config show`. Secrets appear as references. */
 export function showConfiguration(loaded: {
   readonly configuration: Configuration
-  readonly written: Written
+  readonly written: RawConfiguration
 }): string {
   return show(loaded.configuration, loaded.written, REGISTRIES)
 }

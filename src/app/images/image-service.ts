@@ -1,10 +1,10 @@
 import type { Configuration } from '../../config/configuration.ts'
-import { type ImageMemory, NOTHING_KNOWN, newsOf } from '../../core/images/news.ts'
+import { EMPTY_IMAGE_MEMORY, type ImageMemory, newsOf } from '../../core/images/news.ts'
 import type { ImageCheck } from '../../core/images/types.ts'
 import type { Input } from '../../core/state/types.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { Gate } from '../../ports/pair.ts'
+import type { LeaderGate } from '../../ports/pair.ts'
 import { runCheck } from './run-check.ts'
 
 type Parts = {
@@ -14,26 +14,26 @@ type Parts = {
    * With several instances, only the leader checks images. A follower would mark findings as reported without sending
    * them.
    */
-  readonly gate?: Gate
+  readonly gate?: LeaderGate
   readonly feed: (input: Input) => void
 }
 type Settings = NonNullable<Configuration['images']>
 /** The stored result of a check. `settings` holds the JSON of the settings that were used. */
-type Stored = ImageCheck & { readonly settings: string; readonly memory: ImageMemory }
+type StoredCheck = ImageCheck & { readonly settings: string; readonly memory: ImageMemory }
 
 /** The wall clock can jump, so the service polls it instead of sleeping until the next check is due. */
-const LOOK_EVERY_MS = 10 * 60_000
+const DUE_CHECK_INTERVAL_MS = 10 * 60_000
 
 /** Checks the configured images periodically, keeps the schedule across restarts, and reports each finding once. */
 export class ImageService {
   readonly #parts: Parts
-  #stored: Stored | undefined
+  #stored: StoredCheck | undefined
   #running: { readonly settings: string; readonly stop: AbortController; readonly done: Promise<void> } | undefined
 
   constructor(parts: Parts) {
     this.#parts = parts
     const read = parts.store.transact((rows) => rows.kept('images'))
-    this.#stored = read.ok ? (read.value[0]?.[1] as Stored | undefined) : undefined
+    this.#stored = read.ok ? (read.value[0]?.[1] as StoredCheck | undefined) : undefined
   }
 
   get last(): ImageCheck | undefined {
@@ -55,7 +55,7 @@ export class ImageService {
       const ageMs = Math.abs(clock.now().wallMs - (this.#stored?.checkedMs ?? 0))
       const isDue = this.#stored?.settings !== JSON.stringify(settings) || ageMs >= settings.everyMs
       if (isDue && gate?.refusal() === undefined) await this.#check(settings, signal)
-      await clock.sleep(LOOK_EVERY_MS, signal)
+      await clock.sleep(DUE_CHECK_INTERVAL_MS, signal)
     }
   }
 
@@ -67,7 +67,7 @@ export class ImageService {
       signal,
     )
     if (signal.aborted) return
-    const { news, memory } = newsOf(report, this.#stored?.memory ?? NOTHING_KNOWN)
+    const { news, memory } = newsOf(report, this.#stored?.memory ?? EMPTY_IMAGE_MEMORY)
     for (const each of news) {
       feed({ kind: 'noted', ...each })
       // Notices with the same name are distinguished only by their timestamps.

@@ -6,7 +6,7 @@ import { type Revealable, SecretMissing } from '../../config/secret.ts'
 import type { ImageReport, Remark } from '../../core/images/types.ts'
 import type { CheckRequest } from '../../images/check.ts'
 import { clone } from '../../images/clone.ts'
-import { askApart } from '../../process/ask-apart.ts'
+import { runInSubprocess } from '../../process/ask-apart.ts'
 
 export type ImageSettings = Omit<NonNullable<Configuration['images']>, 'everyMs'>
 
@@ -46,7 +46,7 @@ export async function runCheck(
     registries: [...(options.registries ?? []), ...registries],
     ignore: settings.ignore,
   }
-  const asked = await askApart<ImageReport>(PROGRAM, request, {
+  const asked = await runInSubprocess<ImageReport>(PROGRAM, request, {
     timeoutMs: MAX_CHECK_MS,
     heapMib: MAX_HEAP_MIB,
     signal,

@@ -1,58 +1,58 @@
 import { writeFileSync } from 'node:fs'
 import { ChannelServer } from '../../lab/servers/channels/channel-server.ts'
-import { DiscordManners } from '../../lab/servers/channels/discord.ts'
+import { DiscordEmulator } from '../../lab/servers/channels/discord.ts'
 
 /** The commands for the lab's channel, each with the server mode that it sets and the message that confirms it. */
-export const CHANNEL_ORDERS = {
+export const CHANNEL_COMMANDS = {
   'discord-down': ['reset', 'Discord is down: it resets every connection.'],
   'discord-ratelimit': ['ratelimit', 'Discord now rejects every message with a rate limit error.'],
   'discord-up': ['up', 'Discord is up again.'],
 } as const
-export type ChannelOrder = keyof typeof CHANNEL_ORDERS
+export type ChannelCommand = keyof typeof CHANNEL_COMMANDS
 
 /** A message that was newly posted to the channel, or edited there. */
-export type Arrival = { readonly how: 'posted' | 'changed'; readonly text: string }
+export type ChannelUpdate = { readonly how: 'posted' | 'changed'; readonly text: string }
 
 /** The lab's only notification channel: a Discord emulator on loopback that is as strict as the real service. */
 export class LabChannel {
-  readonly #manners: DiscordManners
+  readonly #discord: DiscordEmulator
   readonly #server: ChannelServer
-  readonly #seen = new Map<string, string>()
+  readonly #headlines = new Map<string, string>()
 
-  private constructor(manners: DiscordManners, server: ChannelServer) {
-    this.#manners = manners
+  private constructor(manners: DiscordEmulator, server: ChannelServer) {
+    this.#discord = manners
     this.#server = server
   }
 
   static async open(address: string): Promise<LabChannel> {
-    const manners = new DiscordManners()
+    const manners = new DiscordEmulator()
     return new LabChannel(manners, await ChannelServer.open(manners, address))
   }
 
   /** Writes the webhook URL to a file. The whole URL is a secret. */
   writeWebhook(file: string): void {
-    writeFileSync(file, `${this.#server.url}${this.#manners.path}\n`, { mode: 0o600 })
+    writeFileSync(file, `${this.#server.url}${this.#discord.path}\n`, { mode: 0o600 })
   }
 
   get address(): string {
     return this.#server.url
   }
 
-  order(order: ChannelOrder): { readonly ok: true; readonly sentence: string } {
-    const [mode, sentence] = CHANNEL_ORDERS[order]
+  order(order: ChannelCommand): { readonly ok: true; readonly sentence: string } {
+    const [mode, sentence] = CHANNEL_COMMANDS[order]
     this.#server.mode = mode
     return { ok: true, sentence }
   }
 
   /** Reports each message as it arrives. Returns a function that stops this. */
-  onArrival(report: (arrival: Arrival) => void): () => void {
+  onArrival(report: (arrival: ChannelUpdate) => void): () => void {
     return this.#server.watch(() => {
-      for (const { id, content, embeds } of this.#manners.messages) {
-        const before = this.#seen.get(id)
+      for (const { id, content, embeds } of this.#discord.messages) {
+        const before = this.#headlines.get(id)
         const text = content === '' ? embeds.map(({ title = '' }) => title).join(' / ') : content.replaceAll('**', '')
         // Edits that leave the headline unchanged are not worth reporting.
         if (text === before) continue
-        this.#seen.set(id, text)
+        this.#headlines.set(id, text)
         report({ how: before === undefined ? 'posted' : 'changed', text })
       }
     })

@@ -8,7 +8,7 @@ import { STRIP_KINDS } from '../../lab/servers/switches/kinds.ts'
 import { claimNetwork, FREE_PORTS } from '../../lab/testing/network.ts'
 import { homeLab } from '../../lab/world/index.ts'
 import { loadConfiguration } from '../configuration/load.ts'
-import { REGISTRIES, registered } from '../registry.ts'
+import { lookUpDriver, REGISTRIES } from '../registry.ts'
 import { labConfiguration } from './lab-configuration.ts'
 import { labPaths } from './lab-directory.ts'
 
@@ -27,7 +27,7 @@ test.for([...STRIP_KINDS])(
 
     const aliases = new Map<string, string | undefined>()
     for (const { name, driver, settings } of powerDevices) {
-      const device = await registered(REGISTRIES.drivers, driver).create(name, {
+      const device = await lookUpDriver(REGISTRIES.drivers, driver).create(name, {
         ...(settings as object),
         timeout: 60_000,
       })

@@ -3,7 +3,7 @@ import { stringify } from 'yaml'
 import type { DeviceRef } from '../../core/state/features/power.ts'
 import { LAB_API_TOKEN, LAB_CERTIFICATE, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab } from '../../lab/servers/index.ts'
 import type { LabPaths } from './lab-directory.ts'
-import { timeoutAt } from './pace.ts'
+import { scaleTimeout } from './pace.ts'
 
 /** These timeouts are in real time. They can be short because all traffic stays on loopback. */
 const PROBE_TIMEOUT_MS = 300
@@ -18,9 +18,9 @@ export function labConfiguration(
   httpPort: number,
   pace: number,
 ): string {
-  const timeout = (ms: number) => `timeout: ${timeoutAt(pace, ms)}ms`
+  const timeout = (ms: number) => `timeout: ${scaleTimeout(pace, ms)}ms`
   const { hosts, gateway } = lab.state()
-  const power = powerDevices(lab, paths.password, `${timeoutAt(pace, STRIP_TIMEOUT_MS)}ms`)
+  const power = powerDevices(lab, paths.password, `${scaleTimeout(pace, STRIP_TIMEOUT_MS)}ms`)
   const lines = [
     '# `proxmox-watchdog lab` rewrites this file at each start. It uses high ports so that it does not need root.',
     'mode: act',
@@ -31,15 +31,15 @@ export function labConfiguration(
     'references:',
     `  - { name: gateway, address: ${gateway.address}, probes: [{ tcp: { port: ${gateway.port}, ${timeout(PROBE_TIMEOUT_MS)} } }] }`,
     stringify({ powerDevices: power }, { aliasDuplicateObjects: false }).trimEnd(),
-    ...proxmox(lab, paths.apiToken),
-    ...updates(lab),
-    ...ups(lab, paths.upsPassword),
+    ...proxmoxSection(lab, paths.apiToken),
+    ...updatesSection(lab),
+    ...upsSection(lab, paths.upsPassword),
     'channels:',
     `  - { name: discord, type: discord, webhook: { file: ${paths.webhook} }, ${timeout(CHANNEL_TIMEOUT_MS)} }`,
     'hosts:',
   ]
   for (const host of hosts) {
-    const { device, outlet } = supplyOf(lab, host.name)
+    const { device, outlet } = outletRefOf(lab, host.name)
     lines.push(
       `  - name: ${host.name}`,
       `    address: ${host.address}`,
@@ -54,7 +54,7 @@ export function labConfiguration(
 }
 
 /** Returns the device and outlet that power a host. With Home Assistant, each outlet is a separate device. */
-export function supplyOf(lab: Lab, host: string): DeviceRef {
+export function outletRefOf(lab: Lab, host: string): DeviceRef {
   const index = lab.world.hosts.find(({ name }) => name === host)?.supplies[0]?.index ?? 0
   const outlet = outletName(lab, index)
   return { device: outlet === '' ? `${host}-plug` : 'strip', outlet }
@@ -92,14 +92,14 @@ function powerDevices(lab: Lab, passwordFile: string, timeout: string): object[]
   return lab.world.hosts
     .filter(({ name }) => name !== NAS)
     .map(({ name, supplies }) => ({
-      name: supplyOf(lab, name).device,
+      name: outletRefOf(lab, name).device,
       ...server.settings(password, supplies[0]?.index),
       ...timing,
     }))
 }
 
 /** Returns the `proxmox` section. Each node serves its API on the same address and port as its web interface. */
-function proxmox(lab: Lab, tokenFile: string): string[] {
+function proxmoxSection(lab: Lab, tokenFile: string): string[] {
   const { hosts, clusters } = lab.state()
   return clusters.length === 0
     ? []
@@ -130,7 +130,7 @@ function proxmox(lab: Lab, tokenFile: string): string[] {
  * Returns the `updates` section. Two guests have local disks, which have to be copied. A node boots in under two
  * minutes, so a reboot that takes five counts as hung.
  */
-function updates(lab: Lab): string[] {
+function updatesSection(lab: Lab): string[] {
   return lab.world.clusters.length === 0
     ? []
     : ['updates: { localDisks: copy, onHungReboot: cycle, rebootDeadline: 5m }']
@@ -139,7 +139,7 @@ function updates(lab: Lab): string[] {
 /**
  * Returns the `ups` section. The nodes shut down in the two default stages; the NAS runs until the battery is empty.
  */
-function ups(lab: Lab, passwordFile: string): string[] {
+function upsSection(lab: Lab, passwordFile: string): string[] {
   const { upsd, upses, clusters } = lab.state()
   if (upsd === undefined) return []
   const nodes = clusters.flatMap((cluster) => cluster.nodes.map(({ name }) => name))

@@ -5,10 +5,10 @@ import { exchange } from '../../http-client/exchange.ts'
 import type { Lab } from '../../lab/servers/index.ts'
 import type { SimulatedNodes } from '../../lab/servers/simulated-nodes.ts'
 import type { Action } from '../../lab/world/index.ts'
-import { CHANNEL_ORDERS, type ChannelOrder, type LabChannel } from './lab-channel.ts'
+import { CHANNEL_COMMANDS, type ChannelCommand, type LabChannel } from './lab-channel.ts'
 
 /** The commands that a running lab accepts from another terminal. */
-const ACTION = z.discriminatedUnion('kind', [
+const COMMAND_SCHEMA = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.enum(['hang', 'wedge', 'cut-net', 'heal', 'shutdown', 'press-power-button', 'partition', 'rejoin']),
     host: z.string(),
@@ -25,36 +25,36 @@ const ACTION = z.discriminatedUnion('kind', [
     kind: z.enum(['ups-silent', 'ups-stale', 'ups-driver-gone', 'ups-heard', 'ups-fsd']),
     ups: z.string(),
   }),
-  z.strictObject({ kind: z.enum(Object.keys(CHANNEL_ORDERS) as [ChannelOrder, ...ChannelOrder[]]) }),
+  z.strictObject({ kind: z.enum(Object.keys(CHANNEL_COMMANDS) as [ChannelCommand, ...ChannelCommand[]]) }),
 ])
-const ANSWER = z.strictObject({ ok: z.boolean(), sentence: z.string() })
+const RESULT_SCHEMA = z.strictObject({ ok: z.boolean(), sentence: z.string() })
 
 const MAX_BYTES = 4096
 
 /** A lab command changes the simulated world or the notification channel, or releases new updates. */
-export type LabOrder = Action | { readonly kind: ChannelOrder } | { readonly kind: 'new-updates' }
+export type LabControlCommand = Action | { readonly kind: ChannelCommand } | { readonly kind: 'new-updates' }
 
 /** Accepts lab commands on a Unix socket that belongs to the current user. */
 export function serveLabControl(lab: Lab, channel: LabChannel, nodes: SimulatedNodes, socket: string): Promise<Server> {
-  const carryOut = (order: LabOrder) => {
+  const carryOut = (order: LabControlCommand) => {
     if (order.kind === 'new-updates') return nodes.releaseUpdates()
-    return isForChannel(order) ? channel.order(order.kind) : lab.act(order)
+    return isChannelCommand(order) ? channel.order(order.kind) : lab.act(order)
   }
-  const server = createServer((incoming, outgoing) => void take(carryOut, incoming, outgoing))
+  const server = createServer((incoming, outgoing) => void handleControlRequest(carryOut, incoming, outgoing))
   return new Promise((resolve, reject) => {
     server.once('error', reject)
     server.listen(socket, () => resolve(server))
   })
 }
 
-function isForChannel(order: LabOrder): order is { readonly kind: ChannelOrder } {
-  return order.kind in CHANNEL_ORDERS
+function isChannelCommand(order: LabControlCommand): order is { readonly kind: ChannelCommand } {
+  return order.kind in CHANNEL_COMMANDS
 }
 
-type Answer = { readonly ok: boolean; readonly sentence: string }
+type LabControlResult = { readonly ok: boolean; readonly sentence: string }
 
-async function take(
-  carryOut: (order: LabOrder) => Answer | Promise<Answer>,
+async function handleControlRequest(
+  carryOut: (order: LabControlCommand) => LabControlResult | Promise<LabControlResult>,
   incoming: IncomingMessage,
   outgoing: ServerResponse,
 ): Promise<void> {
@@ -70,9 +70,9 @@ async function take(
       if (bytes > MAX_BYTES) return answer(413, false, 'The lab command is too large.')
       chunks.push(chunk)
     }
-    const order = ACTION.safeParse(JSON.parse(Buffer.concat(chunks).toString('utf8')))
+    const order = COMMAND_SCHEMA.safeParse(JSON.parse(Buffer.concat(chunks).toString('utf8')))
     if (!order.success) return answer(400, false, 'The lab does not know that command.')
-    const result = await carryOut(order.data as LabOrder)
+    const result = await carryOut(order.data as LabControlCommand)
     answer(200, result.ok, result.sentence)
   } catch (error) {
     answer(500, false, `The lab could not do that: ${error instanceof Error ? error.message : String(error)}`)
@@ -80,9 +80,14 @@ async function take(
 }
 
 /** Sends a command to the running lab. Returns `unavailable` if no lab is running. */
-export async function orderFromLab(socket: string, order: LabOrder): Promise<Answer | 'unavailable'> {
+export async function sendLabCommand(
+  socket: string,
+  order: LabControlCommand,
+): Promise<LabControlResult | 'unavailable'> {
   const open = () => request({ socketPath: socket, method: 'POST', path: '/act' })
   const end = await exchange(open, { body: JSON.stringify(order), maxBytes: Number.POSITIVE_INFINITY })
   if (!end.ok) return 'unavailable'
-  return ANSWER.safeParse(parseJson(end.text)).data ?? { ok: false, sentence: 'The lab sent an invalid response.' }
+  return (
+    RESULT_SCHEMA.safeParse(parseJson(end.text)).data ?? { ok: false, sentence: 'The lab sent an invalid response.' }
+  )
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { run } from '../../../test/faces/command-line.ts'
-import { type LabPaths, labDirectory, labPaths, lookForLab, prepareLabDirectory } from './lab-directory.ts'
+import { checkLabSocket, type LabPaths, labDirectory, labPaths, prepareLabDirectory } from './lab-directory.ts'
 
 const isRoot = process.getuid?.() === 0
 if (!isRoot) console.warn('skipped: labs of other users: only root can make their folders')
@@ -33,7 +33,7 @@ afterEach(async () => {
 })
 
 const foreign = () => {
-  const found = lookForLab(paths, socket)
+  const found = checkLabSocket(paths, socket)
   return found.there ? found.foreign : 'nothing'
 }
 
@@ -54,7 +54,7 @@ describe('the lab directory', () => {
     expect(foreign()).toBeUndefined()
     const linked = labPaths(join(base, 'linked'))
     symlinkSync(paths.directory, linked.directory)
-    expect(lookForLab(linked, join(linked.state, 'control.sock'))).toMatchObject({
+    expect(checkLabSocket(linked, join(linked.state, 'control.sock'))).toMatchObject({
       foreign: expect.stringContaining('it is a symbolic link'),
     })
   })

@@ -11,11 +11,11 @@ export function labDirectory(env: NodeJS.ProcessEnv = process.env, number = 1): 
   const base = env.XDG_RUNTIME_DIR
   const suffix = number === 1 ? '' : `-${number}`
   return base === undefined || base === ''
-    ? join(tmpdir(), `proxmox-watchdog-lab-${self()}${suffix}`)
+    ? join(tmpdir(), `proxmox-watchdog-lab-${currentUid()}${suffix}`)
     : join(base, `proxmox-watchdog-lab${suffix}`)
 }
 
-export type LabsFound = {
+export type RunningLabs = {
   /** The numbers of the current user's running labs, in ascending order. */
   readonly running: readonly number[]
   /** One warning for each lab directory that cannot be trusted. */
@@ -29,20 +29,20 @@ export type LabsFound = {
 export async function runningLabs(
   env: NodeJS.ProcessEnv,
   socketOf: (paths: LabPaths) => string = ({ socket }) => socket,
-): Promise<LabsFound> {
+): Promise<RunningLabs> {
   const running: number[] = []
   const foreign: string[] = []
   for (let number = 1; number <= MAX_LABS; number++) {
     const paths = labPaths(labDirectory(env, number))
-    const found = lookForLab(paths, socketOf(paths))
+    const found = checkLabSocket(paths, socketOf(paths))
     if (!found.there) continue
     if (found.foreign !== undefined) foreign.push(found.foreign)
-    else if (await answers(socketOf(paths))) running.push(number)
+    else if (await acceptsConnections(socketOf(paths))) running.push(number)
   }
   return { running, foreign }
 }
 
-function answers(socket: string): Promise<boolean> {
+function acceptsConnections(socket: string): Promise<boolean> {
   return new Promise((resolve) => {
     const probe = connect(socket)
     probe.once('connect', () => {
@@ -53,7 +53,7 @@ function answers(socket: string): Promise<boolean> {
   })
 }
 
-function self(): number {
+function currentUid(): number {
   return process.geteuid?.() ?? 0
 }
 
@@ -82,9 +82,9 @@ export function labPaths(directory: string): LabPaths {
 }
 
 /** Whether a lab's socket exists. If it cannot be trusted, `foreign` is a sentence that explains why. */
-export type LabFound = { readonly there: false } | { readonly there: true; readonly foreign?: string }
+export type LabSocketCheck = { readonly there: false } | { readonly there: true; readonly foreign?: string }
 
-const OTHERS_WRITE = 0o022
+const GROUP_OR_OTHER_WRITE = 0o022
 const STICKY = 0o1000
 
 /**
@@ -92,28 +92,28 @@ const STICKY = 0o1000
  * first. The socket is therefore trusted only if the current user owns it, the lab directory and every directory
  * between them.
  */
-export function lookForLab({ directory }: LabPaths, socket: string): LabFound {
-  const open = isOpen(dirname(directory))
+export function checkLabSocket({ directory }: LabPaths, socket: string): LabSocketCheck {
+  const open = isReplaceableByOthers(dirname(directory))
   const steps = relative(directory, socket).split(sep)
   let path = directory
   for (const [index, step] of ['', ...steps].entries()) {
     path = join(path, step)
-    const found = look(path)
+    const found = lstatOrUndefined(path)
     if (found === undefined) return { there: false }
     const isLast = index === steps.length
-    const trouble = open ? `any user can write to ${dirname(directory)}` : strangeness(found, isLast)
-    if (trouble !== undefined) return { there: true, foreign: foreignSentence(directory, path, trouble) }
+    const trouble = open ? `any user can write to ${dirname(directory)}` : distrustReason(found, isLast)
+    if (trouble !== undefined) return { there: true, foreign: distrustMessage(directory, path, trouble) }
   }
   return { there: true }
 }
 
 /** Reports whether other users could replace an entry of the directory. In /tmp, the sticky bit prevents that. */
-function isOpen(directory: string): boolean {
-  const found = look(directory)
-  return found !== undefined && (found.mode & OTHERS_WRITE) !== 0 && (found.mode & STICKY) === 0
+function isReplaceableByOthers(directory: string): boolean {
+  const found = lstatOrUndefined(directory)
+  return found !== undefined && (found.mode & GROUP_OR_OTHER_WRITE) !== 0 && (found.mode & STICKY) === 0
 }
 
-function look(path: string): Stats | undefined {
+function lstatOrUndefined(path: string): Stats | undefined {
   try {
     return lstatSync(path)
   } catch {
@@ -121,24 +121,24 @@ function look(path: string): Stats | undefined {
   }
 }
 
-function strangeness(found: Stats, isSocket: boolean): string | undefined {
+function distrustReason(found: Stats, isSocket: boolean): string | undefined {
   if (found.isSymbolicLink()) return 'it is a symbolic link'
-  if (found.uid !== self()) return `it belongs to another user (${found.uid})`
+  if (found.uid !== currentUid()) return `it belongs to another user (${found.uid})`
   if (isSocket) return found.isSocket() ? undefined : 'it is not a socket'
   if (!found.isDirectory()) return 'it is not a folder'
-  return (found.mode & OTHERS_WRITE) === 0 ? undefined : 'others can write to it'
+  return (found.mode & GROUP_OR_OTHER_WRITE) === 0 ? undefined : 'others can write to it'
 }
 
-function foreignSentence(directory: string, path: string, trouble: string): string {
+function distrustMessage(directory: string, path: string, trouble: string): string {
   const where = path === directory ? directory : `${path} in the lab's folder`
   return `${where} cannot be trusted: ${trouble}. It is ignored.`
 }
 
 /** Returns an error message if the lab directory is a symbolic link or belongs to another user. */
-export function inTheWay({ directory }: LabPaths): string | undefined {
-  const found = look(directory)
-  if (found === undefined || (!found.isSymbolicLink() && found.uid === self())) return undefined
-  return `${directory} cannot be used: ${strangeness(found, false)}.`
+export function directoryConflict({ directory }: LabPaths): string | undefined {
+  const found = lstatOrUndefined(directory)
+  if (found === undefined || (!found.isSymbolicLink() && found.uid === currentUid())) return undefined
+  return `${directory} cannot be used: ${distrustReason(found, false)}.`
 }
 
 /**
@@ -146,15 +146,16 @@ export function inTheWay({ directory }: LabPaths): string | undefined {
  * belongs to another user is neither removed nor written to.
  */
 export function prepareLabDirectory(paths: LabPaths, password: string): string | undefined {
-  const found = look(paths.directory)
+  const found = lstatOrUndefined(paths.directory)
   if (found !== undefined) {
-    const trouble = found.isSymbolicLink() || found.uid !== self() ? strangeness(found, false) : undefined
+    const trouble = found.isSymbolicLink() || found.uid !== currentUid() ? distrustReason(found, false) : undefined
     if (trouble !== undefined)
       return `${paths.directory} cannot be trusted: ${trouble}. Remove it, or set XDG_RUNTIME_DIR.`
     removeLabDirectory(paths)
   }
   const above = dirname(paths.directory)
-  if (isOpen(above)) return `any user can write to ${above}. Set XDG_RUNTIME_DIR to a folder that you own.`
+  if (isReplaceableByOthers(above))
+    return `any user can write to ${above}. Set XDG_RUNTIME_DIR to a folder that you own.`
   try {
     mkdirSync(above, { recursive: true, mode: 0o700 })
     // A recursive mkdir would accept a directory that another user has created since the check.
@@ -169,5 +170,5 @@ export function prepareLabDirectory(paths: LabPaths, password: string): string |
 
 /** Removes the lab directory, but only if it belongs to the current user. */
 export function removeLabDirectory(paths: LabPaths): void {
-  if (look(paths.directory)?.uid === self()) rmSync(paths.directory, { recursive: true, force: true })
+  if (lstatOrUndefined(paths.directory)?.uid === currentUid()) rmSync(paths.directory, { recursive: true, force: true })
 }

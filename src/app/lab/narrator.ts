@@ -1,19 +1,19 @@
 import { wrap } from '../../core/layout.ts'
 import { list } from '../../core/phrase.ts'
 import type { Event } from '../../core/state/types.ts'
-import type { Arrival } from './lab-channel.ts'
+import type { ChannelUpdate } from './lab-channel.ts'
 
-export type Pair = readonly [name: string, words: string]
+export type LabelledRow = readonly [name: string, words: string]
 
 type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'magenta' | 'cyan'
 /** The command line supplies the colours, because it escapes every control sequence that it did not make itself. */
 export type Paint = (style: Style | undefined, text: string) => string
 
 /** If fewer columns than this are left for a description, it is printed below its name. */
-const MIN_WORDS = 30
+const MIN_DESCRIPTION_COLUMNS = 30
 
 /** These events are not printed. They still appear in the event history. */
-const QUIET = new Set([
+const HIDDEN_EVENTS = new Set([
   'watchdog-started',
   'identity-pinned',
   'configuration-loaded',
@@ -22,9 +22,9 @@ const QUIET = new Set([
   'outlets-turning-on',
   'watchdog-stopping',
 ])
-const MARK: Record<Event['severity'], string> = { debug: '·', info: '·', warning: '!', critical: '✖' }
+const SEVERITY_MARKS: Record<Event['severity'], string> = { debug: '·', info: '·', warning: '!', critical: '✖' }
 const COLOUR = { debug: 'dim', info: undefined, warning: 'yellow', critical: 'red' } as const
-const GOOD = new Set([
+const SUCCESS_EVENTS = new Set([
   'host-up',
   'host-recovered',
   'cycle-done',
@@ -36,7 +36,7 @@ const GOOD = new Set([
 ])
 
 /** Reports whether the event only says that a host is not power-cycled again while it boots, which is expected. */
-function isWaiting({ code, guards }: Event): boolean {
+function isExpectedRefusal({ code, guards }: Event): boolean {
   return code === 'refused' && guards?.some((guard) => guard === 'boot-grace' || guard === 'cycle-in-flight') === true
 }
 
@@ -53,8 +53,8 @@ export class Narrator {
   readonly #paint: Paint
   readonly #columns: number
   readonly #startMs: number
-  #strangers = new Set<string>()
-  #greeted: readonly string[] = []
+  #awaitedHosts = new Set<string>()
+  #groupedHosts: readonly string[] = []
 
   constructor(options: {
     readonly write: (text: string) => void
@@ -69,9 +69,9 @@ export class Narrator {
   }
 
   /** Combines the first `host-up` events of these hosts into one line, which is printed once all of them are up. */
-  greet(hosts: readonly string[]): void {
-    this.#greeted = hosts
-    this.#strangers = new Set(hosts)
+  groupFirstHostUp(hosts: readonly string[]): void {
+    this.#groupedHosts = hosts
+    this.#awaitedHosts = new Set(hosts)
   }
 
   /** Prints a line that describes a change made to the lab, such as an injected fault. */
@@ -80,18 +80,18 @@ export class Narrator {
   }
 
   narrate(event: Event): void {
-    if (QUIET.has(event.code) || isWaiting(event)) return
-    if (event.code === 'host-up' && event.host !== undefined && this.#strangers.delete(event.host)) {
-      if (this.#strangers.size > 0) return
-      return this.#line(event.at.monoMs, this.#paint('green', '✔'), undefined, `${list(this.#greeted)} are up.`)
+    if (HIDDEN_EVENTS.has(event.code) || isExpectedRefusal(event)) return
+    if (event.code === 'host-up' && event.host !== undefined && this.#awaitedHosts.delete(event.host)) {
+      if (this.#awaitedHosts.size > 0) return
+      return this.#line(event.at.monoMs, this.#paint('green', '✔'), undefined, `${list(this.#groupedHosts)} are up.`)
     }
-    const style = GOOD.has(event.code) ? 'green' : COLOUR[event.severity]
-    const mark = GOOD.has(event.code) ? '✔' : MARK[event.severity]
+    const style = SUCCESS_EVENTS.has(event.code) ? 'green' : COLOUR[event.severity]
+    const mark = SUCCESS_EVENTS.has(event.code) ? '✔' : SEVERITY_MARKS[event.severity]
     this.#line(event.at.monoMs, this.#paint(style, mark), undefined, withoutProbes(event.sentence))
   }
 
   /** Shows a message that arrived in the lab's channel. */
-  arrived(atMs: number, { how, text }: Arrival): void {
+  arrived(atMs: number, { how, text }: ChannelUpdate): void {
     if (how === 'changed' && !this.showsEdits) return
     this.#line(atMs, this.#paint('magenta', how === 'posted' ? '✉' : '✎'), 'magenta', `discord: ${text}`)
   }
@@ -106,9 +106,9 @@ export class Narrator {
   }
 
   /** Prints names and their descriptions, in two columns if the terminal is wide enough. */
-  pairs(pairs: readonly Pair[]): void {
+  pairs(pairs: readonly LabelledRow[]): void {
     const width = Math.max(...pairs.map(([name]) => name.length))
-    const beside = width + MIN_WORDS <= this.#columns
+    const beside = width + MIN_DESCRIPTION_COLUMNS <= this.#columns
     for (const [name, words] of pairs) {
       const indent = ' '.repeat(beside ? width + 4 : 6)
       const text = beside ? `  ${name.padEnd(width)}  ${words}` : `  ${name}\n${indent}${words}`
@@ -117,7 +117,7 @@ export class Narrator {
   }
 
   #line(atMs: number, mark: string, style: Style | undefined, sentence: string): void {
-    const clock = clockOf(atMs - this.#startMs)
+    const clock = formatElapsed(atMs - this.#startMs)
     const indent = ' '.repeat(12)
     const words = wrap(sentence, this.#columns - indent.length, '')
     const text = words
@@ -129,7 +129,7 @@ export class Narrator {
 }
 
 /** Formats lab time as `mm:ss`. */
-function clockOf(ms: number): string {
+function formatElapsed(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000))
   const minutes = Math.floor(seconds / 60)
   return `${String(minutes).padStart(2, '0')}:${String(seconds % 60).padStart(2, '0')}`

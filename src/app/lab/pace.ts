@@ -8,30 +8,30 @@ const FULL_PACE = 30
  * ms.
  */
 const FULL_PACE_START_MS = 100
-const MAX_SLOWNESS = 12
+const MAX_SLOWDOWN = 12
 
 /** Returns the lab speed that this machine can sustain under its current load. */
 export async function paceOfMachine(): Promise<number> {
-  return Math.round(FULL_PACE / (await slowness(FULL_PACE_START_MS)))
+  return Math.round(FULL_PACE / (await measureSlowdown(FULL_PACE_START_MS)))
 }
 
 /** Scales a real-time timeout so that it stays the same in lab time when the lab runs below full speed. */
-export function timeoutAt(pace: number, atFullPaceMs: number): number {
-  return Math.round(atFullPaceMs * within(FULL_PACE / pace))
+export function scaleTimeout(pace: number, atFullPaceMs: number): number {
+  return Math.round(atFullPaceMs * clampSlowdown(FULL_PACE / pace))
 }
 
 /**
  * Measures how many times longer than `usualMs` an empty Node process takes to run. The result is at least 1. This
  * detects both a slow processor and a busy one.
  */
-export async function slowness(usualMs: number): Promise<number> {
+export async function measureSlowdown(usualMs: number): Promise<number> {
   let slowestMs = 0
   for (let runs = 0; runs < 3; runs += 1) {
     const begun = performance.now()
     await once(spawn(process.execPath, ['-e', '0'], { stdio: 'ignore' }), 'close')
     slowestMs = Math.max(slowestMs, performance.now() - begun)
   }
-  return within(slowestMs / usualMs)
+  return clampSlowdown(slowestMs / usualMs)
 }
 
-const within = (factor: number) => Math.min(MAX_SLOWNESS, Math.max(1, factor))
+const clampSlowdown = (factor: number) => Math.min(MAX_SLOWDOWN, Math.max(1, factor))

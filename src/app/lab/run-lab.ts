@@ -1,11 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { randomSecret } from '../../accounts/secrets.ts'
 import { formatProblems } from '../../config/problem.ts'
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
 import { outletKey } from '../../core/state/features/power.ts'
 import type { Event } from '../../core/state/types.ts'
-import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab, LabFault, startLab } from '../../lab/servers/index.ts'
+import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab, LabError, startLab } from '../../lab/servers/index.ts'
 import { SimulatedNodes } from '../../lab/servers/simulated-nodes.ts'
 import type { StripKind } from '../../lab/servers/switches/kinds.ts'
 import { homeLabWithUps } from '../../lab/world/index.ts'
@@ -16,10 +16,10 @@ import { type Started, startDaemon } from '../start.ts'
 import { onStopSignals } from '../stop-signals.ts'
 import { PacedClock } from '../system-clock.ts'
 import { LabChannel } from './lab-channel.ts'
-import { labConfiguration, supplyOf } from './lab-configuration.ts'
+import { labConfiguration, outletRefOf } from './lab-configuration.ts'
 import { serveLabControl } from './lab-control.ts'
 import {
-  inTheWay,
+  directoryConflict,
   type LabPaths,
   labDirectory,
   labPaths,
@@ -27,9 +27,9 @@ import {
   prepareLabDirectory,
   removeLabDirectory,
 } from './lab-directory.ts'
-import { Narrator, type Paint, type Pair } from './narrator.ts'
+import { type LabelledRow, Narrator, type Paint } from './narrator.ts'
 import { paceOfMachine } from './pace.ts'
-import { type TourEnd, tour } from './tour.ts'
+import { type TourOutcome, tour } from './tour.ts'
 
 export type LabRunOptions = {
   readonly env: NodeJS.ProcessEnv
@@ -45,10 +45,10 @@ export type LabRunOptions = {
   readonly columns: number
 }
 
-export type LabRunEnd = Result<unknown, CodedFailure<'cannot-start' | 'tour-failed'>>
+export type LabRunResult = Result<unknown, CodedFailure<'cannot-start' | 'tour-failed'>>
 
 /** Starts the lab on loopback, runs the real watchdog against it, plays the tour, and then cleans up. */
-export async function runLab(options: LabRunOptions): Promise<LabRunEnd> {
+export async function runLab(options: LabRunOptions): Promise<LabRunResult> {
   const interrupted = new AbortController()
   const stopListening = onStopSignals(
     () => {
@@ -77,9 +77,14 @@ export async function runLab(options: LabRunOptions): Promise<LabRunEnd> {
     remove = () => removeLabDirectory(paths)
     process.once('exit', remove)
     try {
-      const channel = await LabChannel.open(`${networkOf(number)}.${CHANNEL}`)
+      const channel = await LabChannel.open(`${networkOf(number)}.${CHANNEL_OCTET}`)
       try {
-        return await runIn({ lab, channel, clock, number, password: randomSecret(9) }, paths, options, interrupted)
+        return await runWatchdogInLab(
+          { lab, channel, clock, number, password: randomSecret(9) },
+          paths,
+          options,
+          interrupted,
+        )
       } finally {
         await channel.stop()
       }
@@ -88,7 +93,7 @@ export async function runLab(options: LabRunOptions): Promise<LabRunEnd> {
       remove()
     }
   } catch (error) {
-    if (!(error instanceof LabFault)) throw error
+    if (!(error instanceof LabError)) throw error
     return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${error.message}.` }
   } finally {
     process.off('exit', remove)
@@ -96,17 +101,17 @@ export async function runLab(options: LabRunOptions): Promise<LabRunEnd> {
   }
 }
 
-type Place = { readonly lab: Lab; readonly number: number; readonly paths: LabPaths }
+type OpenedLab = { readonly lab: Lab; readonly number: number; readonly paths: LabPaths }
 
 /**
  * Starts a lab on the first free loopback subnet. Only one lab can listen on a subnet, so the subnet determines the
  * lab's number and directory. A directory that belongs to another user is reported and skipped.
  */
-async function openLab({ env, write, strip }: LabRunOptions, clock: PacedClock): Promise<Place> {
+async function openLab({ env, write, strip }: LabRunOptions, clock: PacedClock): Promise<OpenedLab> {
   let taken = ''
   for (let number = 1; number <= MAX_LABS; number++) {
     const paths = labPaths(labDirectory(env, number))
-    const trouble = inTheWay(paths)
+    const trouble = directoryConflict(paths)
     if (trouble !== undefined) {
       write(`${trouble} The lab will use another folder.\n`)
       continue
@@ -122,23 +127,23 @@ async function openLab({ env, write, strip }: LabRunOptions, clock: PacedClock):
       })
       return { lab, number, paths }
     } catch (error) {
-      if (!(error instanceof LabFault) || error.code !== 'address-in-use') throw error
+      if (!(error instanceof LabError) || error.code !== 'address-in-use') throw error
       taken = error.message
     }
   }
   const sentence = `at most ${MAX_LABS} labs can run at once, and all slots are in use${taken === '' ? '' : ` (${taken})`}`
-  throw new LabFault('address-in-use', sentence)
+  throw new LabError('address-in-use', sentence)
 }
 
 const networkOf = (number: number) => `127.77.${number - 1}`
 
 /** The last octet of the channel's address. The lab does not assign it to any host or power strip. */
-const CHANNEL = 250
+const CHANNEL_OCTET = 250
 /** The HTTP port of the first lab. Each further lab uses the next port. */
 const HTTP_PORT = 8000
 const PAGE_USER = 'lab'
 
-type Site = {
+type LabSession = {
   readonly lab: Lab
   readonly channel: LabChannel
   readonly clock: PacedClock
@@ -147,12 +152,12 @@ type Site = {
   readonly password: string
 }
 
-async function runIn(
-  site: Site,
+async function runWatchdogInLab(
+  site: LabSession,
   paths: LabPaths,
   options: LabRunOptions,
   interrupted: AbortController,
-): Promise<LabRunEnd> {
+): Promise<LabRunResult> {
   const { lab, channel, clock, number } = site
   const trouble = prepareLabDirectory(paths, LAB_CREDENTIALS.password)
   if (trouble !== undefined) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${trouble}` }
@@ -185,7 +190,7 @@ async function runIn(
   channel.onArrival((arrival) => narrator.arrived(clock.now().monoMs, arrival))
   started.daemon.subscribe((event: Event) => narrator.narrate(event))
   try {
-    const end = await play(site, started, narrator, options, interrupted.signal)
+    const end = await runTourAndWait(site, started, narrator, options, interrupted.signal)
     if (end === 'failed') return { ok: false, code: 'tour-failed', sentence: 'The tour did not finish as expected.' }
     return { ok: true }
   } finally {
@@ -194,15 +199,15 @@ async function runIn(
   }
 }
 
-async function play(
-  site: Site,
+async function runTourAndWait(
+  site: LabSession,
   started: Started,
   narrator: Narrator,
   options: LabRunOptions,
   signal: AbortSignal,
-): Promise<TourEnd> {
+): Promise<TourOutcome> {
   const { lab, clock, number } = site
-  introduce(site, started, narrator, options.strip)
+  printIntroduction(site, started, narrator, options.strip)
   const end = options.tour ? await tour({ lab, daemon: started.daemon, narrator, clock, signal }) : 'done'
   if (!options.stay || signal.aborted) return end
   if (options.tour) showPage(site, started, narrator)
@@ -226,7 +231,7 @@ const HINTS = [
   ['alerts list', 'show alerts and who was notified'],
 ] as const
 
-function showPage({ password }: Site, started: Started, narrator: Narrator): void {
+function showPage({ password }: LabSession, started: Started, narrator: Narrator): void {
   const tcp = started.http.tcp()
   if (!tcp.ok) return
   narrator.heading('Watch it in a browser')
@@ -236,27 +241,29 @@ function showPage({ password }: Site, started: Started, narrator: Narrator): voi
   ])
 }
 
-function introduce(site: Site, started: Started, narrator: Narrator, strip: StripKind): void {
+function printIntroduction(site: LabSession, started: Started, narrator: Narrator, strip: StripKind): void {
   const { lab, channel, clock } = site
   const { hosts, gateway, upses, upsd } = lab.state()
   const tcp = started.http.tcp()
-  narrator.greet(hosts.map(({ name }) => name))
+  narrator.groupFirstHostUp(hosts.map(({ name }) => name))
   narrator.heading('The real watchdog is running against a simulated lab')
-  narrator.plain(`  Nothing outside this machine is touched. A second here is ${spell(clock.pace * 1000)} in the lab.`)
+  narrator.plain(
+    `  Nothing outside this machine is touched. A second here is ${durationText(clock.pace * 1000)} in the lab.`,
+  )
   narrator.pairs([
-    ...hosts.map(({ name, address, httpsPort }): Pair => {
+    ...hosts.map(({ name, address, httpsPort }): LabelledRow => {
       const remark = name === 'nas' ? ' (protected, only watched)' : ''
-      return [name, `https://${address}:${httpsPort} outlet ${outletKey(supplyOf(lab, name))}${remark}`]
+      return [name, `https://${address}:${httpsPort} outlet ${outletKey(outletRefOf(lab, name))}${remark}`]
     }),
-    ...lab.world.strips.map(({ name, outlets }): Pair => {
+    ...lab.world.strips.map(({ name, outlets }): LabelledRow => {
       const { address, port } = lab.switchServer(name) ?? {
         address: lab.strip(name).address,
         port: lab.strip(name).ports.klap,
       }
       return [name, `${address}:${port}, ${outlets.length} outlets, ${strip.title}`]
     }),
-    ...upses.map(({ name, runtimeMs }): Pair => {
-      return [name, `${upsd?.address}:${upsd?.port}, a UPS for all of them, ${spell(runtimeMs)} of battery`]
+    ...upses.map(({ name, runtimeMs }): LabelledRow => {
+      return [name, `${upsd?.address}:${upsd?.port}, a UPS for all of them, ${durationText(runtimeMs)} of battery`]
     }),
     ['gateway', `${gateway.address}:${gateway.port}, the reference target`],
     ['discord', `${channel.address}, where alerts arrive`],

@@ -1,12 +1,12 @@
 import type { EventCode } from '../../core/codes.ts'
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import type { Event } from '../../core/state/types.ts'
 import type { Lab } from '../../lab/servers/index.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { RunningDaemon } from '../daemon.ts'
 import type { Narrator } from './narrator.ts'
 
-export type TourEnd = 'done' | 'failed' | 'interrupted'
+export type TourOutcome = 'done' | 'failed' | 'interrupted'
 
 type Tour = {
   readonly lab: Lab
@@ -16,28 +16,28 @@ type Tour = {
   readonly signal: AbortSignal
 }
 
-const VICTIM = 'pve3'
+const HUNG_HOST = 'pve3'
 /** The tour fails if a step takes longer than this in lab time. No step should come close. */
-const PATIENCE_MS = 40 * 60_000
+const STEP_TIMEOUT_MS = 40 * 60_000
 
 /** Hangs one host and waits until the watchdog has detected it, power-cycled it and seen it recover. */
-export async function tour(tour: Tour): Promise<TourEnd> {
+export async function tour(tour: Tour): Promise<TourOutcome> {
   const seen: Event[] = []
   const unsubscribe = tour.daemon.subscribe((event) => seen.push(event))
   tour.narrator.showsEdits = false
   try {
-    if (!(await allUp(tour))) return ended(tour)
+    if (!(await waitUntilAllUp(tour))) return stopTour(tour)
     // The start-up grace has to pass before anything may be switched.
     await tour.clock.sleep(60_000, tour.signal)
     if (tour.signal.aborted) return 'interrupted'
-    await tour.lab.act({ kind: 'hang', host: VICTIM })
+    await tour.lab.act({ kind: 'hang', host: HUNG_HOST })
     tour.narrator.stage(
       tour.clock.now().monoMs,
-      `${VICTIM} hangs: it still draws power, but its kernel no longer responds.`,
+      `${HUNG_HOST} hangs: it still draws power, but its kernel no longer responds.`,
     )
     const hungAt = tour.clock.now().monoMs
     for (const code of ['host-down', 'cycle-begun', 'outlets-off', 'cycle-done', 'host-recovered'] as const) {
-      if (!(await waitFor(tour, seen, code))) return ended(tour)
+      if (!(await waitFor(tour, seen, code))) return stopTour(tour)
     }
     summarise(tour, seen, hungAt)
     return 'done'
@@ -47,7 +47,7 @@ export async function tour(tour: Tour): Promise<TourEnd> {
   }
 }
 
-function ended({ signal, narrator }: Tour): TourEnd {
+function stopTour({ signal, narrator }: Tour): TourOutcome {
   if (signal.aborted) return 'interrupted'
   narrator.plain(
     '  The tour timed out waiting for its next step. This is an internal error; please report it with the lines above.',
@@ -55,8 +55,8 @@ function ended({ signal, narrator }: Tour): TourEnd {
   return 'failed'
 }
 
-async function allUp({ daemon, clock, signal }: Tour): Promise<boolean> {
-  const until = clock.now().monoMs + PATIENCE_MS
+async function waitUntilAllUp({ daemon, clock, signal }: Tour): Promise<boolean> {
+  const until = clock.now().monoMs + STEP_TIMEOUT_MS
   while (!signal.aborted && clock.now().monoMs < until) {
     const state = daemon.state()
     if (state.policy.hosts.every(({ name }) => state.hostsNow[name]?.verdict === 'up')) return true
@@ -66,8 +66,8 @@ async function allUp({ daemon, clock, signal }: Tour): Promise<boolean> {
 }
 
 async function waitFor({ daemon, clock, signal }: Tour, seen: readonly Event[], code: EventCode): Promise<boolean> {
-  const come = () => seen.some((event) => event.code === code && event.host === VICTIM)
-  const until = clock.now().monoMs + PATIENCE_MS
+  const come = () => seen.some((event) => event.code === code && event.host === HUNG_HOST)
+  const until = clock.now().monoMs + STEP_TIMEOUT_MS
   const patience = new AbortController()
   const unsubscribe = daemon.subscribe(() => {
     if (come()) patience.abort()
@@ -80,22 +80,22 @@ async function waitFor({ daemon, clock, signal }: Tour, seen: readonly Event[], 
 
 function summarise({ narrator, daemon, lab, clock }: Tour, seen: readonly Event[], hungAt: number): void {
   const at = (code: EventCode) =>
-    seen.find((event) => event.code === code && event.host === VICTIM)?.at.monoMs ?? hungAt
+    seen.find((event) => event.code === code && event.host === HUNG_HOST)?.at.monoMs ?? hungAt
   const state = daemon.state()
   const cuts = lab.state().cuts.map(({ host }) => host)
   const violations = lab.state().violations.length
   narrator.heading('Summary')
   narrator.plain(
-    `  ${VICTIM} was found dead ${spell(at('host-down') - hungAt)} after it hung: ${state.policy.failureThreshold} rounds without a reply.`,
+    `  ${HUNG_HOST} was found dead ${durationText(at('host-down') - hungAt)} after it hung: ${state.policy.failureThreshold} rounds without a reply.`,
   )
   narrator.plain(
-    `  Its outlet was verified off ${spell(at('outlets-off') - at('host-down'))} later, and stayed off for ${spell(state.policy.offHoldMs)}.`,
+    `  Its outlet was verified off ${durationText(at('outlets-off') - at('host-down'))} later, and stayed off for ${durationText(state.policy.offHoldMs)}.`,
   )
   narrator.plain(
-    `  It responded again ${spell(at('host-recovered') - at('cycle-done'))} after its outlet was verified on.`,
+    `  It responded again ${durationText(at('host-recovered') - at('cycle-done'))} after its outlet was verified on.`,
   )
   narrator.plain(
-    `  From hang to reply: ${spell(at('host-recovered') - hungAt)} in the lab, ${spell((at('host-recovered') - hungAt) / clock.pace)} here.`,
+    `  From hang to reply: ${durationText(at('host-recovered') - hungAt)} in the lab, ${durationText((at('host-recovered') - hungAt) / clock.pace)} here.`,
   )
   narrator.plain(
     `  Power was cut ${cuts.length === 1 ? 'once' : `${cuts.length} times`} (${[...new Set(cuts)].join(', ')}); no other host was affected.`,
@@ -103,6 +103,6 @@ function summarise({ narrator, daemon, lab, clock }: Tour, seen: readonly Event[
   if (violations > 0)
     narrator.plain(`  The strip recorded ${violations} protocol violations. This is an internal error.`)
   narrator.plain(
-    `  The cycle count of ${VICTIM} stays at 1 of ${state.policy.maxCyclesPerOutage} until it has been healthy for ${spell(state.policy.clearAfterHealthyMs)}.`,
+    `  The cycle count of ${HUNG_HOST} stays at 1 of ${state.policy.maxCyclesPerOutage} until it has been healthy for ${durationText(state.policy.clearAfterHealthyMs)}.`,
   )
 }

@@ -1,12 +1,12 @@
 import type { Configuration } from '../../config/configuration.ts'
 import type { Failure, Result } from '../../core/result.ts'
 import { buildNodeDeb, PACKAGE, packageSums } from '../../ssh/node-package/deb.ts'
-import { type Installed, type PartStatus, RemotePackage, SETTINGS_FILE } from '../../ssh/node-package/remote.ts'
+import { type InstalledPackage, type PartStatus, RemotePackage, SETTINGS_FILE } from '../../ssh/node-package/remote.ts'
 import { VERSION } from '../../version.ts'
 import { configuredClusters } from '../proxmox/configured.ts'
 import { settingsFile } from './settings-file.ts'
 
-export type Verb = 'install' | 'configure' | 'remove'
+export type PackageCommand = 'install' | 'configure' | 'remove'
 
 /** A failure on a node. `code` is set if SSH failed. */
 export type NodeFailure = Failure<{ code?: string }>
@@ -35,8 +35,8 @@ export class ManagedNode {
   }
 
   /** Works out the change that `verb` would make, without applying it. */
-  async plan(verb: Verb): Promise<Result<Change, NodeFailure>> {
-    const looked = await this.#look()
+  async plan(verb: PackageCommand): Promise<Result<Change, NodeFailure>> {
+    const looked = await this.#inspect()
     if (!looked.ok) return looked
     const { remote, seen } = looked
     if (verb === 'remove') return { ok: true, diff: removalDiff(seen), apply: () => remote.remove() }
@@ -61,7 +61,7 @@ export class ManagedNode {
   }
 
   async status(): Promise<Result<NodeStatus, NodeFailure>> {
-    const looked = await this.#look()
+    const looked = await this.#inspect()
     if (!looked.ok) return looked
     const { remote, seen } = looked
     if (seen.state !== 'installed') {
@@ -72,7 +72,7 @@ export class ManagedNode {
     return own.ok ? { ok: true, version: seen.version, parts: [...this.#drift(seen), ...own.parts] } : own
   }
 
-  #drift(seen: Installed): PartStatus[] {
+  #drift(seen: InstalledPackage): PartStatus[] {
     const settings = this.#settings(seen)
     const parts: PartStatus[] = []
     const warn = (part: string, text: string) => parts.push({ level: 'warning', part, text })
@@ -87,7 +87,7 @@ export class ManagedNode {
     return parts
   }
 
-  async #look(): Promise<Result<{ remote: RemotePackage; seen: Installed }, NodeFailure>> {
+  async #inspect(): Promise<Result<{ remote: RemotePackage; seen: InstalledPackage }, NodeFailure>> {
     const ssh = this.#cluster()?.ssh
     if (ssh === undefined) {
       const sentence = `SSH is not configured for ${this.name}: add \`ssh: { keyFile: PATH }\` to its cluster under \`proxmox\`.`
@@ -103,17 +103,17 @@ export class ManagedNode {
     return configuredClusters(this.#configuration).find(({ settings }) => settings.cluster === host?.cluster)
   }
 
-  #settings({ client }: Installed): string | undefined {
+  #settings({ client }: InstalledPackage): string | undefined {
     const { nodes } = this.#configuration
     return nodes?.hosts.includes(this.name) ? settingsFile(this.#configuration, nodes, this.name, client) : undefined
   }
 
-  #advice(verb: Verb): string {
+  #advice(verb: PackageCommand): string {
     return `run \`proxmox-watchdog nodes ${verb} ${this.name}\``
   }
 }
 
-function packageDiff({ state, version, sums }: Installed): string[] {
+function packageDiff({ state, version, sums }: InstalledPackage): string[] {
   const wanted = packageSums()
   const files = [
     ...[...sums.keys()].filter((path) => !wanted.has(path)).map((path) => `- ${path}`),
@@ -126,7 +126,7 @@ function packageDiff({ state, version, sums }: Installed): string[] {
   return [`  package ${PACKAGE} ${sums.size === 0 ? '' : `${version} -> `}${VERSION}`, ...files]
 }
 
-function removalDiff(seen: Installed): string[] {
+function removalDiff(seen: InstalledPackage): string[] {
   if (seen.state === 'not-installed') return []
   return [
     `  package ${PACKAGE} ${seen.version}, with its counters, gauges, netconsole and pins`,
@@ -136,7 +136,7 @@ function removalDiff(seen: Installed): string[] {
 }
 
 /** Returns the changed settings without comments, sorted so that the old and new value of each setting are adjacent. */
-function settingsDiff(seen: Installed, wanted: string): string[] {
+function settingsDiff(seen: InstalledPackage, wanted: string): string[] {
   const linesOf = (text: string) => text.split('\n').filter((line) => !/^\s*(?:#|$)/.test(line))
   const [before, after] = [linesOf(seen.settings.toString()), linesOf(wanted)]
   const keyOf = (line: string) => line.slice(2).split('=', 1).join()

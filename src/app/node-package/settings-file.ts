@@ -18,7 +18,7 @@ export function settingsFile({ mode, netconsole }: Configuration, nodes: Nodes, 
     WITNESSES: yesOrNo(witnesses),
     ...(witnesses &&
       netconsole && {
-        NETCONSOLE_ADDRESS: nodes.watchdogAddress ?? [netconsole.listen, client].find(isOneAddress) ?? '',
+        NETCONSOLE_ADDRESS: nodes.watchdogAddress ?? [netconsole.listen, client].find(isSpecificAddress) ?? '',
         NETCONSOLE_PORT: String(netconsole.port),
       }),
     TEXTFILE_DIRECTORY: nodes.textfileDirectory,
@@ -39,6 +39,6 @@ function gateValues({ storages, urls, truenas, nfs, iscsi, ports, intervalMs, ti
   }
 }
 
-const isOneAddress = (text: string) => isIP(text) !== 0 && !/^[0.:]+$|%/.test(text)
+const isSpecificAddress = (text: string) => isIP(text) !== 0 && !/^[0.:]+$|%/.test(text)
 const seconds = (ms: number) => String(Math.ceil(ms / 1000))
 const yesOrNo = (is: boolean) => (is ? 'yes' : 'no')

@@ -6,7 +6,7 @@ import { isRecord } from '../../core/json.ts'
 /** A list with more entries than this is compared as a whole instead of entry by entry. */
 const MAX_NAMED_ENTRIES = 100
 /** Matches the keys, at any depth, that are allowed to differ between instances. */
-const OF_THE_MACHINE = /^(?:runsHere|sender)$|File$/
+const MACHINE_SPECIFIC_KEYS = /^(?:runsHere|sender)$|File$/
 
 /**
  * Returns a digest of each part of the configuration that should be identical on all instances, keyed by its name in
@@ -37,21 +37,21 @@ function partsOf(section: string, value: unknown): [string, unknown][] {
   }
   // `ups` is compared as a whole, because its fields do not match its keys in the file.
   if (!isRecord(value) || section === 'ups') return [[section, value]]
-  const fields = Object.entries(value).filter(([field]) => !OF_THE_MACHINE.test(field))
+  const fields = Object.entries(value).filter(([field]) => !MACHINE_SPECIFIC_KEYS.test(field))
   return fields.map(([field, part]) => [`${section}.${keyOf(field)}`, part])
 }
 
 function digest(value: unknown): string {
   return createHash('sha256')
-    .update(JSON.stringify(comparable(value)))
+    .update(JSON.stringify(canonicalize(value)))
     .digest('hex')
     .slice(0, 12)
 }
 
-function comparable(value: unknown): unknown {
+function canonicalize(value: unknown): unknown {
   if (value instanceof Secret) return 'secret'
-  if (Array.isArray(value)) return value.map(comparable)
+  if (Array.isArray(value)) return value.map(canonicalize)
   if (!isRecord(value)) return value
-  const fields = Object.keys(value).filter((field) => value[field] !== undefined && !OF_THE_MACHINE.test(field))
-  return fields.sort().map((field) => [field, comparable(value[field])])
+  const fields = Object.keys(value).filter((field) => value[field] !== undefined && !MACHINE_SPECIFIC_KEYS.test(field))
+  return fields.sort().map((field) => [field, canonicalize(value[field])])
 }

@@ -12,7 +12,7 @@ import { Pair } from '../../engine/pair/pair.ts'
 import type { PairParts, Position } from '../../engine/pair/parts.ts'
 import { EtcdStore } from '../../etcd/etcd-store.ts'
 import type { Histories } from '../../ports/daemon.ts'
-import { troubleWith } from '../../store/rows.ts'
+import { rowValidationError } from '../../store/rows.ts'
 import type { Store } from '../../store/store.ts'
 import { digestsOf } from './digest.ts'
 import { sideRowsOf } from './side-rows.ts'
@@ -46,7 +46,7 @@ export class PairService {
       // etcd measures a lease in real time, regardless of the speed of the clock.
       settings: { ...settings, name: settings.name ?? hostname(), leaseMs: settings.leaseMs * clock.pace },
       store: new EtcdStore(settings),
-      troubleWith,
+      troubleWith: rowValidationError,
       sideRows: sideRowsOf(store.alerts, clock, () => parts.alerts().silencesChanged()),
       position: {
         load: () => this.#position(),
@@ -54,12 +54,12 @@ export class PairService {
       },
       about: () => this.#about,
       measure: (host) => this.#measure(host),
-      onChange: (what) => (what === 'role' ? parts.onRole() : this.#followAlerts()),
+      onChange: (what) => (what === 'role' ? parts.onRole() : this.#syncAlerts()),
     })
   }
 
   async start(storeLost: string | undefined): Promise<void> {
-    await this.#keepOwnState()
+    await this.#backUpStandaloneState()
     this.pair.start(storeLost)
   }
 
@@ -80,7 +80,7 @@ export class PairService {
    * Backs up the state of an instance that has run alone so far, because it is replaced if another instance wrote to
    * etcd first.
    */
-  async #keepOwnState(): Promise<void> {
+  async #backUpStandaloneState(): Promise<void> {
     const { configuration, store, state, log } = this.#parts
     const file = join(configuration.stateDirectory, 'before-pair.sqlite')
     if (this.#position() !== undefined || metaOf(state()).epoch === 0 || existsSync(file)) return
@@ -106,7 +106,7 @@ export class PairService {
     }
   }
 
-  #followAlerts(): void {
+  #syncAlerts(): void {
     const { alerts, state, clock } = this.#parts
     const open: Incident[] = []
     let beforeId: number | undefined

@@ -10,7 +10,7 @@ import type { Clock } from '../../ports/clock.ts'
 
 const SILENCES = rowKey('silences', '')
 /** End times closer together than this are treated as equal, because converting between clocks is not exact. */
-const SAME_END_MS = 1_000
+const END_TIME_TOLERANCE_MS = 1_000
 
 type SharedSilence = Pick<Silence, 'matchers' | 'by' | 'comment'> & { readonly endsAt: At }
 
@@ -22,7 +22,7 @@ export function sideRowsOf(store: Pick<AlertStore, 'transact'>, clock: Clock, on
       const read = store.transact((rows) => {
         // If two silences are otherwise identical, the one that ends later wins.
         const silences = rows.silences(clock.now().wallMs).toSorted((a, b) => a.endsMs - b.endsMs)
-        return new Map(silences.map((silence) => [pathOf(silence), shared(silence)]))
+        return new Map(silences.map((silence) => [pathOf(silence), toSharedSilence(silence)]))
       })
       return read.ok ? read.value : undefined
     },
@@ -44,7 +44,7 @@ function pathOf({ matchers, by, comment }: Omit<SharedSilence, 'endsAt'>): strin
   )
 }
 
-function shared({ matchers, by, comment, endsMs }: Silence): SharedSilence {
+function toSharedSilence({ matchers, by, comment, endsMs }: Silence): SharedSilence {
   return { matchers, by, comment, endsAt: { wallMs: endsMs, bootId: '', monoMs: 0 } }
 }
 
@@ -61,7 +61,7 @@ function replaceSilences(rows: AlertRows, wanted: Rows, nowMs: number): boolean 
   for (const silence of rows.silences(nowMs).filter(({ endsMs }) => endsMs > nowMs)) {
     const endsMs = missing.get(pathOf(silence))?.endsAt.wallMs
     missing.delete(pathOf(silence))
-    if (endsMs !== undefined && Math.abs(endsMs - silence.endsMs) < SAME_END_MS) continue
+    if (endsMs !== undefined && Math.abs(endsMs - silence.endsMs) < END_TIME_TOLERANCE_MS) continue
     rows.updateSilence({ ...silence, endsMs: Math.round(endsMs ?? nowMs) })
     hasChanged = true
   }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
-import { Disclosed, Secret } from '../../config/secret.ts'
+import { InMemorySecret, Secret } from '../../config/secret.ts'
 import { pveNode } from '../../proxmox/testing/pve-node.ts'
 import { PveServer } from '../../proxmox/testing/pve-server.ts'
 import { loadConfiguration } from '../configuration/load.ts'
@@ -82,7 +82,7 @@ describe('host names in settings', () => {
     ['', []],
     ['not a host', []],
     [{ host: 'mail.lan', port: 25, from: 'a@b.example' }, ['mail.lan']],
-    [{ url: new Disclosed('https://hooks.example.org/secret/token') }, ['hooks.example.org']],
+    [{ url: new InMemorySecret('https://hooks.example.org/secret/token') }, ['hooks.example.org']],
     [{ url: new Secret({ env: 'NOT_SET_ANYWHERE' }) }, []],
     [{ urls: ['http://a.lan:1', 'http://b.lan:2'], tls: { ca: '/x' } }, ['a.lan', 'b.lan']],
     [undefined, []],

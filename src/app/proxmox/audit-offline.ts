@@ -1,6 +1,6 @@
 import type { Configuration } from '../../config/configuration.ts'
 import { audit } from '../../core/audit/audit.ts'
-import type { Finding } from '../../core/audit/types.ts'
+import type { AuditFinding } from '../../core/audit/types.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import { watchCluster } from '../../proxmox/watch.ts'
 import { byNodeName, createNodeShell } from '../../ssh/node-shell.ts'
@@ -13,7 +13,7 @@ const LIMIT_MS = 20_000
 const STEP_MS = 200
 
 /** Runs the audit from a single poll of each cluster, without a running watchdog. */
-export async function auditOffline(configuration: Configuration): Promise<readonly Finding[]> {
+export async function auditOffline(configuration: Configuration): Promise<readonly AuditFinding[]> {
   const clock = new SystemClock()
   const configured = configuredClusters(configuration)
   const watches = configured.map(({ settings }) => watchCluster(settings, { clock, random: Math.random }))
@@ -24,7 +24,8 @@ export async function auditOffline(configuration: Configuration): Promise<readon
   })
   try {
     if (configured.length > 0) await matching.resolve()
-    for (let waited = 0; waited < LIMIT_MS && !watches.every(isSeen); waited += STEP_MS) await clock.sleep(STEP_MS)
+    for (let waited = 0; waited < LIMIT_MS && !watches.every(hasInitialData); waited += STEP_MS)
+      await clock.sleep(STEP_MS)
     // Guest settings can be read only once the guests are listed. They are needed for the guest that runs the watchdog.
     await Promise.all(watches.map((watch) => watch.refresh(['guests'])))
     return audit(await gatherAudit({ configuration, clock, watches, shells, matching, disarmed: [] }))
@@ -34,7 +35,7 @@ export async function auditOffline(configuration: Configuration): Promise<readon
 }
 
 /** Reports whether each endpoint has either returned the sections that the audit needs or failed. */
-function isSeen(watch: ClusterWatch): boolean {
+function hasInitialData(watch: ClusterWatch): boolean {
   const { views } = watch.views()
   return watch.endpoints().every(({ node, ok, lastError }) => {
     if (!ok) return lastError !== undefined

@@ -31,7 +31,7 @@ export type EndpointCheck = {
   readonly tokenAccepted?: boolean
 }
 
-export type EndpointSeen = {
+export type EndpointCheckResult = {
   readonly check: EndpointCheck
   readonly status?: ClusterStatus
   readonly permissions?: Permissions
@@ -49,9 +49,9 @@ export async function checkEndpoint(
   api: Endpoint,
   configured: ProxmoxEndpoint,
   clusterTls: Pinning | undefined,
-): Promise<EndpointSeen> {
+): Promise<EndpointCheckResult> {
   const tls = configured.tls ?? clusterTls
-  const fingerprint = await shownFingerprint(configured.url)
+  const fingerprint = await fetchFingerprint(configured.url)
   const base = {
     endpoint: api.name,
     asked: true,
@@ -61,7 +61,7 @@ export async function checkEndpoint(
   const failed = (
     failure: Pick<CallFailure, 'code' | 'sentence'>,
     more: Partial<EndpointCheck> = {},
-  ): EndpointSeen => ({
+  ): EndpointCheckResult => ({
     check: {
       ...base,
       ...more,
@@ -74,7 +74,7 @@ export async function checkEndpoint(
   const first = await api.call({ method: 'GET', path: '/version' }, CALL)
   if (!first.ok) return failed(first)
   const version = readVersion(first.value.data)
-  if (version === undefined) return failed(strange('/version'))
+  if (version === undefined) return failed(malformedResponse('/version'))
   const { clockS, clockOursS } = first.value
   const clockOffsetS = clockS === undefined ? undefined : Math.round(clockS - clockOursS)
   const known = {
@@ -87,22 +87,23 @@ export async function checkEndpoint(
   const third = await api.call({ method: 'GET', path: '/access/permissions' }, CALL)
   const permissions = third.ok ? readPermissions(third.value.data) : undefined
   const reported = { status, permissions }
-  if (status === undefined) return { ...failed(second.ok ? strange('/cluster/status') : second, known), ...reported }
+  if (status === undefined)
+    return { ...failed(second.ok ? malformedResponse('/cluster/status') : second, known), ...reported }
   if (permissions === undefined)
-    return { ...failed(third.ok ? strange('/access/permissions') : third, known), ...reported }
+    return { ...failed(third.ok ? malformedResponse('/access/permissions') : third, known), ...reported }
   return {
     check: {
       ...base,
       ...known,
-      ...ofStatus(status),
+      ...statusFields(status),
       ok: true,
-      trouble: remarks(base.trust, fingerprint, clockOffsetS, status),
+      trouble: endpointWarnings(base.trust, fingerprint, clockOffsetS, status),
     },
     ...reported,
   }
 }
 
-function ofStatus(status: ClusterStatus): Partial<EndpointCheck> {
+function statusFields(status: ClusterStatus): Partial<EndpointCheck> {
   const node = status.members.find(({ local }) => local)?.name
   return {
     quorate: status.quorate,
@@ -111,7 +112,7 @@ function ofStatus(status: ClusterStatus): Partial<EndpointCheck> {
   }
 }
 
-function remarks(
+function endpointWarnings(
   trust: EndpointCheck['trust'],
   fingerprint: string | undefined,
   clockOffsetS: number | undefined,
@@ -130,7 +131,7 @@ function remarks(
   ]
 }
 
-function strange(path: string) {
+function malformedResponse(path: string) {
   return { code: 'malformed-answer' as const, sentence: `The response to GET ${path} has an unexpected format.` }
 }
 
@@ -147,7 +148,7 @@ const LIMIT_MS = 5_000
  * Returns the SHA-256 fingerprint of a server's certificate, so that the user can compare and pin it. No request is
  * sent.
  */
-export function shownFingerprint(url: string): Promise<string | undefined> {
+export function fetchFingerprint(url: string): Promise<string | undefined> {
   const { hostname, port } = URL.parse(url) ?? {}
   if (hostname === undefined || hostname === '') return Promise.resolve(undefined)
   return new Promise((resolve) => {

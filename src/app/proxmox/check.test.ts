@@ -2,15 +2,15 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
 import { renderProxmoxCheck } from '../../cli/render/proxmox.ts'
 import { painter } from '../../cli/text/paint.ts'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
 import type { ProxmoxEndpoint } from '../../proxmox/settings.ts'
 import { pveNode, statusOf } from '../../proxmox/testing/pve-node.ts'
-import { type Answer, type Asked, PveServer } from '../../proxmox/testing/pve-server.ts'
+import { PveServer, type ReceivedRequest, type ScriptedResponse } from '../../proxmox/testing/pve-server.ts'
 import type { Pinning } from '../../tls/pinning.ts'
 import { SystemClock } from '../system-clock.ts'
 import { checkCluster } from './check.ts'
-import { shownFingerprint } from './check-endpoint.ts'
+import { fetchFingerprint } from './check-endpoint.ts'
 
 const key = selfSigned('pve')
 const SECRET = '11111111-2222-3333-4444-555555555555'
@@ -26,7 +26,10 @@ afterEach(async () => {
   for (const each of open.splice(0)) await each.close()
 })
 
-async function server(node: string, changes: (asked: Asked) => Answer | undefined = () => undefined) {
+async function server(
+  node: string,
+  changes: (asked: ReceivedRequest) => ScriptedResponse | undefined = () => undefined,
+) {
   const now = { headers: { date: new Date(WALL_MS).toUTCString() } }
   const script = pveNode(node, changes)
   const each = await new PveServer(key, (asked) => {
@@ -42,11 +45,12 @@ function configured(
   features: readonly ProxmoxFeature[] = ['views'],
   tls: Pinning = { verify: false },
 ) {
-  const auth = { kind: 'token', id: 'watchdog@pve!eyes', secret: new Disclosed(SECRET) } as const
+  const auth = { kind: 'token', id: 'watchdog@pve!eyes', secret: new InMemorySecret(SECRET) } as const
   return { settings: { cluster: 'home', endpoints, auth, tls, pollMs: 15_000, timeoutMs: 10_000 }, features }
 }
 
-const permissions = (data: unknown) => (asked: Asked) => (asked.path === '/access/permissions' ? { data } : undefined)
+const permissions = (data: unknown) => (asked: ReceivedRequest) =>
+  asked.path === '/access/permissions' ? { data } : undefined
 const AUDITS = { '/': { 'Sys.Audit': 1, 'VM.Audit': 1, 'Datastore.Audit': 1 } }
 
 /** Ports and certificates differ between runs. */
@@ -62,7 +66,7 @@ const text = async (...args: Parameters<typeof configured>) =>
 describe('proxmox check', () => {
   test('proxmox check passes for a healthy cluster', async () => {
     const nodes = await Promise.all(['pve1', 'pve2', 'pve3'].map((node) => server(node, permissions(AUDITS))))
-    const fingerprint = (await shownFingerprint(nodes[0]!.url))!
+    const fingerprint = (await fetchFingerprint(nodes[0]!.url))!
     const endpoints = nodes.map(({ url }) => ({ url }))
     const found = await checkCluster(configured(endpoints, ['views'], { fingerprint }), clock)
     expect(found).toMatchObject({

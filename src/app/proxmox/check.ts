@@ -3,8 +3,8 @@ import { type MissingPrivilege, missingFor, type Permissions } from '../../core/
 import type { ClusterStatus } from '../../core/cluster/types.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { Endpoint } from '../../proxmox/api/endpoint.ts'
-import { Slots } from '../../proxmox/api/slots.ts'
-import { strangers } from '../../proxmox/same-cluster.ts'
+import { Semaphore } from '../../proxmox/api/slots.ts'
+import { findForeignEndpoints } from '../../proxmox/same-cluster.ts'
 import { checkEndpoint, type EndpointCheck } from './check-endpoint.ts'
 import type { ConfiguredCluster } from './configured.ts'
 
@@ -28,7 +28,7 @@ export type ClusterCheck = {
 /** Checks all endpoints of a cluster in parallel. It needs no running watchdog and changes nothing. */
 export async function checkCluster(configured: ConfiguredCluster, clock: Clock): Promise<ClusterCheck> {
   const { settings, features } = configured
-  const overall = new Slots(4 * Math.max(1, settings.endpoints.length))
+  const overall = new Semaphore(4 * Math.max(1, settings.endpoints.length))
   const asked = await Promise.all(
     settings.endpoints.map(async (endpoint) => {
       const { auth, tls, timeoutMs } = settings
@@ -40,7 +40,7 @@ export async function checkCluster(configured: ConfiguredCluster, clock: Clock):
   const reported = asked.flatMap(({ check, status, configuredNode }) =>
     status === undefined ? [] : [{ endpoint: check.endpoint, status, configuredNode }],
   )
-  const foreign = strangers(reported)
+  const foreign = findForeignEndpoints(reported)
   const endpoints = asked.map(({ check }): EndpointCheck => {
     const strange = foreign.get(check.endpoint)
     return strange === undefined ? check : { ...check, ok: false, trouble: [...check.trouble, strange] }
@@ -52,7 +52,7 @@ export async function checkCluster(configured: ConfiguredCluster, clock: Clock):
   return {
     cluster: settings.cluster,
     ok: endpoints.every(({ ok }) => ok) && endpoints.length > 0 && checked.length > 0 && !lacking,
-    endpoints: [...endpoints, ...unasked(reported.map(({ status }) => status))],
+    endpoints: [...endpoints, ...membersWithoutEndpoint(reported.map(({ status }) => status))],
     features: checked,
     mend: lacking ? fixCommands(configured, checked, endpoints) : [],
   }
@@ -67,7 +67,7 @@ function featuresOf(wanted: readonly ProxmoxFeature[], permissions: Permissions,
 }
 
 /** Lists the online members that have no endpoint of their own and are known only through other nodes. */
-function unasked(statuses: readonly ClusterStatus[]): EndpointCheck[] {
+function membersWithoutEndpoint(statuses: readonly ClusterStatus[]): EndpointCheck[] {
   const local = new Set(statuses.flatMap(({ members }) => members.filter((each) => each.local).map(({ name }) => name)))
   const all = new Map(statuses.flatMap(({ members }) => members.map((member) => [member.name, member] as const)))
   return [...all.values()]
@@ -97,7 +97,7 @@ function fixCommands(
     .filter((path) => path.lastIndexOf('/') > 0)
   return [
     `proxmox-watchdog proxmox role ${who} --features ${wanted.join(',')} --pve ${major}`,
-    ...ofMixedVersions(endpoints, major),
+    ...mixedVersionHint(endpoints, major),
     ...[...new Set(further)].map(
       (path) => `# ${path} has its own ACL entry, which overrides inherited privileges: remove or extend it.`,
     ),
@@ -105,7 +105,7 @@ function fixCommands(
 }
 
 /** Returns a hint for a partly upgraded cluster, in which some nodes know privileges that others do not. */
-function ofMixedVersions(endpoints: readonly EndpointCheck[], major: number): string[] {
+function mixedVersionHint(endpoints: readonly EndpointCheck[], major: number): string[] {
   const reported = endpoints.filter(({ version }) => version !== undefined)
   const old = reported.filter(({ version }) => majorOf([version]) === major)
   if (old.length === reported.length) return []

@@ -1,12 +1,12 @@
 import type { Configuration } from '../../config/configuration.ts'
 import { holdsOn } from '../../core/actions/holds.ts'
 import { audit } from '../../core/audit/audit.ts'
-import type { Finding } from '../../core/audit/types.ts'
+import type { AuditFinding } from '../../core/audit/types.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
-import type { Clues } from '../../core/cluster/conditions/rule.ts'
+import type { ExternalFacts } from '../../core/cluster/conditions/rule.ts'
 import { nodeReports } from '../../core/cluster/node-reports.ts'
-import { isInHands } from '../../core/power/in-hands.ts'
-import { powerPlanAtWork } from '../../core/queries/plan-progress.ts'
+import { isManagedElsewhere } from '../../core/power/in-hands.ts'
+import { powerPlanActiveMessage } from '../../core/queries/plan-progress.ts'
 import type { RebootWindow } from '../../core/reboots/corroborate.ts'
 import type { RebootVerdict } from '../../core/reboots/types.ts'
 import { feedsOf } from '../../core/state/initial.ts'
@@ -38,7 +38,7 @@ export class ClusterService {
    * The monitor is created after the first watches, because without clusters it would resolve the alerts of an earlier
    * process.
    */
-  #disarms: ClusterMonitor | undefined
+  #monitor: ClusterMonitor | undefined
   readonly #clues: NodeClues
   readonly #matching: HostMatching
   readonly #guests: GuestService
@@ -68,8 +68,8 @@ export class ClusterService {
 
   async start(): Promise<void> {
     this.#clients.use(this.#clusters)
-    this.#disarms = this.#newMonitor()
-    this.#disarms.start()
+    this.#monitor = this.#newMonitor()
+    this.#monitor.start()
     await this.#guests.use(this.#clients.watches())
     this.#reboots = this.#rebootWatch()
     this.#reboots.start()
@@ -82,7 +82,7 @@ export class ClusterService {
     this.#clusters = configuredClusters(configuration)
     const gone = this.#clients.use(this.#clusters)
     await this.#reboots?.stop()
-    await this.#disarms?.reconfigure(this.#monitoredClusters())
+    await this.#monitor?.reconfigure(this.#monitoredClusters())
     await this.#guests.use(this.#clients.watches())
     await Promise.all(gone.map((watch) => watch.close()))
     this.#reboots = this.#rebootWatch()
@@ -92,7 +92,7 @@ export class ClusterService {
 
   async stop(): Promise<void> {
     const { disarms } = this.#nodeWatchdogs
-    await Promise.all([this.#reboots?.stop(), this.#disarms?.close(), this.#netconsole.close(), disarms.stop()])
+    await Promise.all([this.#reboots?.stop(), this.#monitor?.close(), this.#netconsole.close(), disarms.stop()])
     await this.#guests.stop()
   }
 
@@ -102,7 +102,7 @@ export class ClusterService {
   roleChanged(): void {
     this.#guests.roleChanged()
     this.#nodeWatchdogs.followRole()
-    void this.#disarms?.reconfigure(this.#monitoredClusters())
+    void this.#monitor?.reconfigure(this.#monitoredClusters())
   }
 
   reboots(node: string, boot?: number): Promise<RebootsAnswer> {
@@ -119,7 +119,7 @@ export class ClusterService {
   }
 
   /** Runs the audit on fresh data. */
-  async audit(): Promise<readonly Finding[]> {
+  async audit(): Promise<readonly AuditFinding[]> {
     const { disarms } = this.#nodeWatchdogs
     return audit(
       await gatherAudit({
@@ -146,8 +146,8 @@ export class ClusterService {
         hostsOf: (cluster) => this.#matching.hostsOf(cluster),
         outsiders: () => this.#matching.outsiders(),
         ownAddresses,
-        hostsInHands: () => hostsInHands(state()),
-        powerFailure: (cluster) => powerPlanAtWork(state(), cluster),
+        hostsInHands: () => hostsOutOfService(state()),
+        powerFailure: (cluster) => powerPlanActiveMessage(state(), cluster),
         actions: this.#clients.actions,
         holdsGuests: (cluster, node) =>
           holdsOn(state(), 'missed-start', { node, host: this.hostOf(cluster, node) }, clock.now()).length > 0,
@@ -225,12 +225,12 @@ export class ClusterService {
   }
 }
 
-function hostsInHands(state: State): readonly string[] {
-  return state.policy.hosts.filter((host) => isInHands(state, host)).map(({ name }) => name)
+function hostsOutOfService(state: State): readonly string[] {
+  return state.policy.hosts.filter((host) => isManagedElsewhere(state, host)).map(({ name }) => name)
 }
 
-type Fence = NonNullable<Clues['fences']>[string]
-type Reboot = NonNullable<Clues['reboots']>[string]
+type Fence = NonNullable<ExternalFacts['fences']>[string]
+type Reboot = NonNullable<ExternalFacts['reboots']>[string]
 
 /** Collects the fences, reboots and clean shutdowns found in node journals, for the cluster monitor. */
 class NodeClues {
@@ -266,7 +266,7 @@ class NodeClues {
     this.#stops.set(cluster, { ...this.#stops.get(cluster), [node]: stop })
   }
 
-  of(cluster: string): Omit<Clues, 'inHands' | 'powerFailure'> {
+  of(cluster: string): Omit<ExternalFacts, 'inHands' | 'powerFailure'> {
     return { fences: this.#fences.get(cluster) ?? {}, reboots: this.#reboots.get(cluster) ?? {} }
   }
 

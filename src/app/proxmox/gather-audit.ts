@@ -15,7 +15,7 @@ import type { NodeShell } from '../../ports/node-shell.ts'
 import { trustOf } from './check-endpoint.ts'
 import { type ConfiguredCluster, configuredClusters } from './configured.ts'
 import type { HostMatching } from './host-matching.ts'
-import { ownPath } from './own-path.ts'
+import { gatherAlertDependencies } from './own-path.ts'
 
 export type GatherParts = {
   readonly configuration: Configuration
@@ -36,7 +36,7 @@ const GUESTS_LIMIT_MS = 30_000
 export async function gatherAudit(parts: GatherParts): Promise<AuditInput> {
   const { configuration, clock, alerting } = parts
   const [path, ...clusters] = await Promise.all([
-    ownPath(configuration, clock.now().wallMs, alerting),
+    gatherAlertDependencies(configuration, clock.now().wallMs, alerting),
     ...configuredClusters(configuration).map((configured) => clusterOf(configured, parts)),
   ])
   return { path, clusters }

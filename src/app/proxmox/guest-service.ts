@@ -1,6 +1,6 @@
 import type { Configuration } from '../../config/configuration.ts'
-import type { Target } from '../../core/actions/holds-rules.ts'
-import { USUAL_POLL_MS } from '../../core/cluster/freshness.ts'
+import type { HoldTarget } from '../../core/actions/holds-rules.ts'
+import { DEFAULT_POLL_MS } from '../../core/cluster/freshness.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { siteHold } from '../../core/guests/recover.ts'
@@ -73,13 +73,13 @@ export class GuestService {
 
   #start(watch: ClusterWatch): void {
     const { clock, state, configuration, hostOf, patchRuns, clients } = this.#parts
-    const { cluster, pollMs = USUAL_POLL_MS } = watch
+    const { cluster, pollMs = DEFAULT_POLL_MS } = watch
     const stopping = new AbortController()
     const { signal } = stopping
     const vms = watch.vms?.(signal)
     if (vms === undefined) return
     const model = () => judgeCluster(watch.views(), clock.now(), pollMs)
-    const targetOf = (guest: GuestModel): Target => ({
+    const targetOf = (guest: GuestModel): HoldTarget => ({
       node: guest.node,
       host: hostOf(cluster, guest.node),
       guestHost: hostOfGuest(configuration().hosts, guest, monitor.tracks.of(guest.id).record.run.answeredAt ?? [])

@@ -8,12 +8,12 @@ import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { ServiceJournal } from '../../ports/journal.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
-import type { Gate } from '../../ports/pair.ts'
+import type { LeaderGate } from '../../ports/pair.ts'
 
 export type NodeWatchdogServiceParts = {
   readonly clock: Clock
   readonly write: ServiceJournal['write']
-  readonly gate?: Gate
+  readonly gate?: LeaderGate
   readonly feed: (input: Input) => void
   readonly state: () => State
   readonly watches: () => readonly ClusterWatch[]
@@ -43,7 +43,7 @@ export class NodeWatchdogService {
       actions: parts.actions,
       state: parts.state,
       report: (_row, sentence, kind) => parts.feed({ kind: 'noted', code: CODES[kind], sentence }),
-      late: (row, sentence) => this.#late(row, sentence),
+      late: (row, sentence) => this.#reportLeftDisarmed(row, sentence),
     })
   }
 
@@ -53,7 +53,7 @@ export class NodeWatchdogService {
     else void this.disarms.stop()
   }
 
-  #late(row: DisarmRow, sentence: string | undefined): void {
+  #reportLeftDisarmed(row: DisarmRow, sentence: string | undefined): void {
     this.#parts.feed({
       kind: 'observed',
       name: 'WatchdogNodeLeftDisarmed',

@@ -6,25 +6,25 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Configuration } from '../../config/configuration.ts'
 import { openToNetworkAt } from '../../config/risks/plain.ts'
 import { SecretMissing } from '../../config/secret.ts'
-import type { OwnPath, Relied } from '../../core/audit/types.ts'
+import type { AlertingDependency, AlertingPath } from '../../core/audit/types.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
 import { inPath } from '../../process/in-path.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
 import { defaultGateway } from '../default-gateway.ts'
 
 /** The values of TMPFS_MAGIC and RAMFS_MAGIC from statfs(2). */
-const IN_MEMORY = new Set([0x01021994, 0x858458f6])
+const MEMORY_FILESYSTEMS = new Set([0x01021994, 0x858458f6])
 const LOOKUP_MS = 3_000
 const IMAGE_VARIABLE = 'PROXMOX_WATCHDOG_IMAGE'
 
-type Named = Pick<Relied, 'what' | 'name'> & { readonly hosts: readonly string[] }
+type UnresolvedDependency = Pick<AlertingDependency, 'what' | 'name'> & { readonly hosts: readonly string[] }
 
 /** Collects what the delivery of the watchdog's own alerts depends on, and resolves the host names involved. */
-export async function ownPath(
+export async function gatherAlertDependencies(
   configuration: Configuration,
   nowMs: number,
   alerting: AlertingStatus | undefined,
-): Promise<OwnPath> {
+): Promise<AlertingPath> {
   const { channels, heartbeats, relay } = configuration.alerting
   const image = process.env[IMAGE_VARIABLE]
   const drill = alerting && {
@@ -34,7 +34,7 @@ export async function ownPath(
   return {
     nowMs,
     ownAddresses: ownAddresses(),
-    relied: await Promise.all(named(configuration).map(resolved)),
+    relied: await Promise.all(listDependencies(configuration).map(resolveDependency)),
     channels: channels.map(({ name }) => name),
     heartbeats: heartbeats.map(({ name }) => name),
     relay: relay !== undefined,
@@ -49,7 +49,7 @@ export async function ownPath(
   }
 }
 
-function named({ powerDevices, alerting }: Configuration): Named[] {
+function listDependencies({ powerDevices, alerting }: Configuration): UnresolvedDependency[] {
   const { channels, heartbeats, relay } = alerting
   const gateway = defaultGateway()
   const servers = getServers().map((server) => server.replace(/^\[(.*)\](?::\d+)?$/, '$1'))
@@ -63,7 +63,7 @@ function named({ powerDevices, alerting }: Configuration): Named[] {
   ]
 }
 
-async function resolved({ what, name, hosts }: Named): Promise<Relied> {
+async function resolveDependency({ what, name, hosts }: UnresolvedDependency): Promise<AlertingDependency> {
   const found = await Promise.all(hosts.map(addressesOf))
   return { what, name, addresses: [...new Set(found.flat())] }
 }
@@ -86,13 +86,13 @@ async function addressesOf(host: string): Promise<readonly string[]> {
 
 function inMemory(directory: string): boolean {
   try {
-    return IN_MEMORY.has(statfsSync(directory).type)
+    return MEMORY_FILESYSTEMS.has(statfsSync(directory).type)
   } catch {
     return false
   }
 }
 
-const FIELDS = new Set(['host', 'server', 'address', 'url', 'urls', 'endpoint', 'ip'])
+const ADDRESS_FIELDS = new Set(['host', 'server', 'address', 'url', 'urls', 'endpoint', 'ip'])
 const MAX_DEPTH = 4
 
 /**
@@ -100,19 +100,19 @@ const MAX_DEPTH = 4
  * only its host is used.
  */
 export function hostsIn(settings: unknown): readonly string[] {
-  return [...new Set(typeof settings === 'string' ? hostOf(settings) : walk(settings, 0))]
+  return [...new Set(typeof settings === 'string' ? hostOf(settings) : collectHosts(settings, 0))]
 }
 
-function walk(value: unknown, depth: number): string[] {
+function collectHosts(value: unknown, depth: number): string[] {
   if (typeof value !== 'object' || value === null || depth > MAX_DEPTH) return []
   return Object.entries(value).flatMap(([key, each]) => {
     const texts = Array.isArray(each) ? each : [each]
-    const own = FIELDS.has(key) ? texts.flatMap((text) => hostOf(revealed(text))) : []
-    return [...own, ...texts.flatMap((text) => walk(text, depth + 1))]
+    const own = ADDRESS_FIELDS.has(key) ? texts.flatMap((text) => hostOf(revealText(text))) : []
+    return [...own, ...texts.flatMap((text) => collectHosts(text, depth + 1))]
   })
 }
 
-function revealed(value: unknown): string {
+function revealText(value: unknown): string {
   if (typeof value === 'string') return value
   if (typeof value !== 'object' || value === null || !('reveal' in value) || typeof value.reveal !== 'function')
     return ''
@@ -135,7 +135,7 @@ function bracketed(text: string): string {
   return isIP(text) === 6 ? `[${text}]` : text
 }
 
-function openApiOf(http: Configuration['http']): OwnPath['openApi'] {
+function openApiOf(http: Configuration['http']): AlertingPath['openApi'] {
   const where = openToNetworkAt(http)
   return where === undefined ? undefined : { where, withPage: http.read === 'everybody' }
 }

@@ -6,7 +6,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { StoredEvent } from '../../ports/daemon.ts'
 import type { ServiceJournal } from '../../ports/journal.ts'
 import type { JournalTails } from '../../ports/journal-tails.ts'
-import type { Gate } from '../../ports/pair.ts'
+import type { LeaderGate } from '../../ports/pair.ts'
 import type { PatchRuns } from '../../ports/patching.ts'
 import type { Clients } from './clients.ts'
 
@@ -16,7 +16,7 @@ export type ClusterServiceParts = {
   readonly tails: JournalTails
   readonly clients: Clients
   /** The leadership check, which is undefined if this is the only instance. */
-  readonly gate?: Gate
+  readonly gate?: LeaderGate
   /** The store for small persistent records. */
   readonly store: Pick<AlertStore, 'transact'>
   readonly alerting: () => AlertingStatus

@@ -1,5 +1,5 @@
 // This child process computes the plan of a rolling update.
 import { forecastUpdate } from '../../core/updates/forecast/forecast.ts'
-import { answerApart } from '../../process/ask-apart.ts'
+import { serveParentRequest } from '../../process/ask-apart.ts'
 
-answerApart(forecastUpdate)
+serveParentRequest(forecastUpdate)

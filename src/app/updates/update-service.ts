@@ -2,9 +2,9 @@ import type { Configuration } from '../../config/configuration.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import { matchedLabels, matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import { UpdateLoop, type UpdateLoopParts } from '../../engine/updates/update-loop.ts'
-import { minuteOfWeek, ownTimeZone } from '../alerting/local-time.ts'
+import { localTimeZone, minuteOfWeek } from '../alerting/local-time.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
-import { forecastApart } from './forecast-apart.ts'
+import { forecastInChildProcess } from './forecast-apart.ts'
 
 export type UpdateServiceParts = Pick<
   UpdateLoopParts,
@@ -18,13 +18,13 @@ export type UpdateServiceParts = Pick<
 /** Creates the rolling update loop, and connects it to the firing alerts and the local time. */
 export function createUpdateService({ configuration, firing, ...parts }: UpdateServiceParts): UpdateLoop {
   return new UpdateLoop({
-    forecast: forecastApart,
+    forecast: forecastInChildProcess,
     ...parts,
     ownAddresses,
     blockingAlerts: () => blockingAlerts(configuration().updates?.blockingAlerts ?? [], firing()),
     minuteOfWeek() {
       const { windows = [], timeZone } = configuration().updates ?? {}
-      return minuteOfWeek(parts.clock.now().wallMs, windows.length === 0 ? undefined : (timeZone ?? ownTimeZone()))
+      return minuteOfWeek(parts.clock.now().wallMs, windows.length === 0 ? undefined : (timeZone ?? localTimeZone()))
     },
   })
 }

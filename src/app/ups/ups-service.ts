@@ -34,7 +34,7 @@ const PERMISSIONS_EVERY_MS = 10 * 60_000
 
 /** Whether each node has a Wake-on-LAN address, keyed by node name. */
 type Wakeable = Readonly<Record<string, boolean>>
-const LONG_AGO: At = { wallMs: 0, bootId: '', monoMs: 0 }
+const EXPIRED_AT: At = { wallMs: 0, bootId: '', monoMs: 0 }
 
 /** Polls the configured UPSes, and supplies the state of the clusters to the power failure plan. */
 export class UpsService {
@@ -42,7 +42,7 @@ export class UpsService {
   #settings = ''
   #watch: UpsWatch | undefined
   #closing = new AbortController()
-  #showing: Promise<void> = Promise.resolve()
+  #reportLoop: Promise<void> = Promise.resolve()
   readonly #permissions = new Map<string, { readonly at: At; readonly value: Permissions }>()
   readonly #wakeable = new Map<string, { readonly at: At; readonly value: Wakeable }>()
 
@@ -65,10 +65,10 @@ export class UpsService {
     const units = ups.units.map(({ server, ...unit }) => ({ ...unit, host: server }))
     this.#watch = watchNut({ units, pollMs, timeoutMs: NUT_TIMEOUT_MS }, { clock, random: Math.random })
     this.#closing = new AbortController()
-    this.#showing = this.#show(this.#closing.signal)
+    this.#reportLoop = this.#reportClustersLoop(this.#closing.signal)
     this.#watch.start((readings) => {
       feed({ kind: 'ups-read', readings })
-      this.#login()
+      this.#syncLogins()
     })
   }
 
@@ -95,7 +95,7 @@ export class UpsService {
 
   async #stop(): Promise<void> {
     this.#closing.abort()
-    await Promise.all([this.#watch?.close(), this.#showing])
+    await Promise.all([this.#watch?.close(), this.#reportLoop])
     this.#watch = undefined
   }
 
@@ -103,7 +103,7 @@ export class UpsService {
    * Holds a NUT login for each host until it is confirmed off, because the NUT primary waits for all logins to end
    * before it cuts the power.
    */
-  #login(): void {
+  #syncLogins(): void {
     const { state } = this.#parts
     const outage = liveOutage(state())
     for (const { host, units } of state().policy.ups?.hosts ?? []) {
@@ -115,7 +115,7 @@ export class UpsService {
     }
   }
 
-  async #show(signal: AbortSignal): Promise<void> {
+  async #reportClustersLoop(signal: AbortSignal): Promise<void> {
     const { clock, state, watches } = this.#parts
     while (!signal.aborted) {
       if (liveOutage(state()) !== undefined) {
@@ -131,7 +131,7 @@ export class UpsService {
     const { signal } = this.#closing
     this.#permissions.delete(watch.cluster)
     const wakeable = this.#wakeable.get(watch.cluster)
-    if (wakeable !== undefined) this.#wakeable.set(watch.cluster, { ...wakeable, at: LONG_AGO })
+    if (wakeable !== undefined) this.#wakeable.set(watch.cluster, { ...wakeable, at: EXPIRED_AT })
     await watch.refresh(['status', 'votes', 'ha', 'resources', 'guests'])
     await this.#report(watch, signal)
   }

@@ -40,7 +40,7 @@ async function check(cli: Cli, file: string, options: Options): Promise<Exit> {
   const read = await readSource(file)
   if (!read.ok) return fail(cli, { exit: 'configuration', sentence: read.sentence })
   const { source } = read
-  const { checkAlertmanager, placed } = await import('../../alertmanager/check.ts')
+  const { checkAlertmanager, locateFindings: placed } = await import('../../alertmanager/check.ts')
   const { receiverText } = await import('../../alertmanager/receiver-text.ts')
   const report = checkAlertmanager(source, { deadMan: options.deadMan, relays })
   const probed = options.probe === true ? await probe(report.model.webhooks) : []
@@ -60,14 +60,14 @@ async function check(cli: Cli, file: string, options: Options): Promise<Exit> {
 
 async function probe(webhooks: Parameters<typeof import('../../alertmanager/probe.ts').probeWebhooks>[0]) {
   const { probeWebhooks } = await import('../../alertmanager/probe.ts')
-  const { interruption } = await import('../interruption.ts')
+  const { interruptSignal: interruption } = await import('../interruption.ts')
   return probeWebhooks(webhooks, interruption())
 }
 
 async function readSource(file: string) {
   const { readFileSync } = await import('node:fs')
   const { readAlertmanager, textOfBytes } = await import('../read-alertmanager.ts')
-  const { foreignLetter } = await import('../../config/saved-text.ts')
+  const { describeEncodingError: foreignLetter } = await import('../../config/saved-text.ts')
   const name = file === '-' ? 'standard input' : file
   try {
     const bytes = readFileSync(file === '-' ? 0 : file)

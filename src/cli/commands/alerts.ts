@@ -1,12 +1,12 @@
 import { Command, InvalidArgumentError } from 'commander'
-import { numberArgument, refuseWords } from '../arguments.ts'
+import { numberArgument, rejectUnknownSubcommands } from '../arguments.ts'
 import type { Cli } from '../cli.ts'
 
-const number = (text: string): number => {
+const parseId = (text: string): number => {
   if (/^[1-9]\d{0,14}$/.test(text)) return Number(text)
   throw new InvalidArgumentError('A number from the ID column is expected.')
 }
-const numbers = (text: string, before: readonly number[] = []): readonly number[] => [...before, number(text)]
+const collectIds = (text: string, before: readonly number[] = []): readonly number[] => [...before, parseId(text)]
 const CHANNEL = 'only for this channel'
 
 const EXAMPLES = `
@@ -21,15 +21,15 @@ export function alertsCommand(cli: Cli): Command {
   const alerts = new Command('alerts')
     .description('list, acknowledge and silence alerts, and test their delivery')
     .addHelpText('after', EXAMPLES)
-  addReading(cli, alerts)
-  addChanging(cli, alerts)
-  addOutbox(cli, alerts)
-  addProving(cli, alerts)
+  addListCommands(cli, alerts)
+  addAckAndSilenceCommands(cli, alerts)
+  addDeadLetterCommands(cli, alerts)
+  addTestCommands(cli, alerts)
   return alerts
 }
 
-function addReading(cli: Cli, alerts: Command): void {
-  refuseWords(alerts, alerts.command('list', { isDefault: true }))
+function addListCommands(cli: Cli, alerts: Command): void {
+  rejectUnknownSubcommands(alerts, alerts.command('list', { isDefault: true }))
     .description('list firing alerts')
     .option('--all', 'include alerts that have ended')
     .option('--limit <count>', 'at most this many, newest first', numberArgument(1, 1000), 100)
@@ -41,7 +41,7 @@ function addReading(cli: Cli, alerts: Command): void {
   alerts
     .command('show')
     .description('show an alert with its labels, timeline and notifications')
-    .argument('<id>', 'the ID of the alert', number)
+    .argument('<id>', 'the ID of the alert', parseId)
     .option('--json', 'print JSON')
     .action(async (id: number, options) => {
       const { showAlert } = await import('../alerts.ts')
@@ -49,11 +49,11 @@ function addReading(cli: Cli, alerts: Command): void {
     })
 }
 
-function addChanging(cli: Cli, alerts: Command): void {
+function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
   alerts
     .command('ack')
     .description('acknowledge an alert: stops reminders and escalation')
-    .argument('<id>', 'the ID of the alert', number)
+    .argument('<id>', 'the ID of the alert', parseId)
     .option('--comment <text>', 'a note shown with the alert')
     .action(async (id: number, options) => {
       const { acknowledge } = await import('../alerts.ts')
@@ -80,14 +80,14 @@ function addChanging(cli: Cli, alerts: Command): void {
   alerts
     .command('unsilence')
     .description('end a silence now; alerts that are still firing are sent')
-    .argument('<id>', 'the ID of the silence', number)
+    .argument('<id>', 'the ID of the silence', parseId)
     .action(async (id: number) => {
       const { unsilence } = await import('../alerts.ts')
       cli.end(await unsilence(cli, id))
     })
 }
 
-function addOutbox(cli: Cli, alerts: Command): void {
+function addDeadLetterCommands(cli: Cli, alerts: Command): void {
   alerts
     .command('dead')
     .description('list dead letters: messages that were rejected permanently or expired undelivered')
@@ -95,13 +95,13 @@ function addOutbox(cli: Cli, alerts: Command): void {
     .option('--limit <count>', 'at most this many, newest first', numberArgument(1, 1000), 100)
     .option('--json', 'print JSON')
     .action(async (options) => {
-      const { listDead } = await import('../alerts.ts')
+      const { listDeadLetters: listDead } = await import('../alerts.ts')
       cli.end(await listDead(cli, options))
     })
   alerts
     .command('replay')
     .description('put dead letters back into the queue')
-    .argument('[id...]', 'the IDs of the dead letters', numbers)
+    .argument('[id...]', 'the IDs of the dead letters', collectIds)
     .option('--channel <name>', 'all dead letters of this channel')
     .option('--all', 'all dead letters')
     .action(async (ids: readonly number[], options) => {
@@ -110,7 +110,7 @@ function addOutbox(cli: Cli, alerts: Command): void {
     })
 }
 
-function addProving(cli: Cli, alerts: Command): void {
+function addTestCommands(cli: Cli, alerts: Command): void {
   alerts
     .command('test')
     .description('send a test message through each channel; exits with 0 only if all accept it')

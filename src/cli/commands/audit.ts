@@ -6,7 +6,7 @@ import type { CliFailure } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
 
 type Options = { readonly all?: boolean; readonly json?: boolean; readonly offline?: boolean }
-type Audited = Result<{ findings: readonly AuditFinding[] }, CliFailure>
+type AuditResult = Result<{ findings: readonly AuditFinding[] }, CliFailure>
 
 /** The timeout is long because the audit inspects every node and reads its journal. */
 const TIMEOUT_MS = 120_000
@@ -43,8 +43,8 @@ async function audit(cli: Cli, options: Options): Promise<Exit> {
   return severity === 'warning' ? 'no' : 'ok'
 }
 
-async function findingsOf(cli: Cli, offline: boolean): Promise<Audited> {
-  if (offline) return alone(cli)
+async function findingsOf(cli: Cli, offline: boolean): Promise<AuditResult> {
+  if (offline) return auditFromConfiguration(cli)
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return found
@@ -52,10 +52,10 @@ async function findingsOf(cli: Cli, offline: boolean): Promise<Audited> {
   if (reply.ok) return { ok: true, findings: reply.value.findings }
   if (reply.exit !== 'unavailable') return reply
   cli.terminal.err(`${reply.sentence} Auditing directly from the configuration.`)
-  return alone(cli)
+  return auditFromConfiguration(cli)
 }
 
-async function alone(cli: Cli): Promise<Audited> {
+async function auditFromConfiguration(cli: Cli): Promise<AuditResult> {
   const { configurationOf } = await import('../configuration.ts')
   const loaded = configurationOf(cli)
   if (!loaded.ok) return loaded

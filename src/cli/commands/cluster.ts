@@ -21,13 +21,13 @@ async function cluster(cli: Cli, name: string | undefined, options: Options): Pr
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const draw = await drawing(options)
+  const draw = await loadRenderer(options)
   const { canvasOf } = await import('../text/canvas.ts')
   if (options.watch === true) {
     const { watch } = await import('../interruption.ts')
-    return watch(cli, () => asked(found.client, name), options, draw)
+    return watch(cli, () => fetchClusters(found.client, name), options, draw)
   }
-  const reply = await asked(found.client, name)
+  const reply = await fetchClusters(found.client, name)
   if (!reply.ok) return fail(cli, reply)
   cli.terminal.out(draw(reply.value, canvasOf(cli.terminal)))
   return 'ok'
@@ -35,21 +35,22 @@ async function cluster(cli: Cli, name: string | undefined, options: Options): Pr
 
 type Draw = (clusters: Clusters, canvas: Canvas) => string
 
-async function drawing({ json }: Options): Promise<Draw> {
+async function loadRenderer({ json }: Options): Promise<Draw> {
   if (json === true) return (value) => JSON.stringify(value, null, 2)
   const { renderCluster } = await import('../render/cluster.ts')
-  const { tame } = await import('../text/paint.ts')
+  const { sanitizeLine } = await import('../text/paint.ts')
   return ({ clusters }, canvas) => {
-    const titled = (name: string) => (clusters.length > 1 ? `${canvas.paint('bold', tame(`Cluster ${name}`))}\n` : '')
+    const titled = (name: string) =>
+      clusters.length > 1 ? `${canvas.paint('bold', sanitizeLine(`Cluster ${name}`))}\n` : ''
     return clusters.map((each) => titled(each.name) + renderCluster(each, canvas)).join('\n\n\n')
   }
 }
 
-async function asked(client: Client, name: string | undefined): Promise<Reply<Clusters>> {
+async function fetchClusters(client: Client, name: string | undefined): Promise<Reply<Clusters>> {
   const reply = await client.call('clusters')
   if (!reply.ok) return reply
   const all = reply.value.clusters
-  const { clustersCalled, noSuchCluster } = await import('../names.ts')
+  const { clustersNamed: clustersCalled, noSuchCluster } = await import('../names.ts')
   const clusters = clustersCalled(all, name)
   if (clusters.length > 0) return { ok: true, value: { clusters } }
   return noSuchCluster(all, name)

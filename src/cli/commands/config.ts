@@ -47,17 +47,17 @@ async function check(cli: Cli, file: string | undefined, options: CheckOptions):
     return fail(cli, { exit: 'configuration', sentence: formatProblems(loaded.problems) })
   }
   const { risks } = await import('../../config/risks/risks.ts')
-  const { lookAround } = await import('../../app/configuration/surroundings.ts')
+  const { inspectMachine: lookAround } = await import('../../app/configuration/surroundings.ts')
   const { configuration, warnings } = loaded
   const { compareOutlets } = await import('../compare-outlets.ts')
   const { doubts, unheard } = await compareOutlets(configuration, options.devices === true)
   const found = [...doubts, ...risks(configuration, lookAround())]
   const { hosts, powerDevices, references, alerting, mode } = configuration
   const counts = [
-    counted(hosts.length, 'host'),
-    counted(powerDevices.length, 'power device'),
-    counted(references.length, 'reference'),
-    counted(alerting.channels.length, 'channel'),
+    pluralize(hosts.length, 'host'),
+    pluralize(powerDevices.length, 'power device'),
+    pluralize(references.length, 'reference'),
+    pluralize(alerting.channels.length, 'channel'),
   ]
   terminal.out(`${configuration.file ?? 'The environment'} can be used: mode ${mode}, ${counts.join(', ')}.`)
   for (const { sentence } of warnings) terminal.out(`warning: ${sentence}`)
@@ -66,7 +66,7 @@ async function check(cli: Cli, file: string | undefined, options: CheckOptions):
   return options.strict === true && found.length + warnings.length > 0 ? 'configuration' : 'ok'
 }
 
-function counted(count: number, what: string): string {
+function pluralize(count: number, what: string): string {
   return `${count} ${what}${count === 1 ? '' : 's'}`
 }
 

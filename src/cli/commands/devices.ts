@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
-import { giveOrder } from '../orders.ts'
+import { sendOrder } from '../orders.ts'
 
 export function devicesCommand(cli: Cli): Command {
   const devices = new Command('devices').description('manage power devices')
@@ -21,5 +21,5 @@ async function accept(cli: Cli, device: string, options: { readonly yes?: boolea
     `The device that now responds as ${device} will be trusted, and its outlets are assumed to feed the same hosts.`,
     options.yes === true,
   )
-  return agreed.ok ? giveOrder(cli, { order: 'accept-device', device }) : fail(cli, agreed)
+  return agreed.ok ? sendOrder(cli, { order: 'accept-device', device }) : fail(cli, agreed)
 }

@@ -32,11 +32,11 @@ export function discoverCommand(cli: Cli): Command {
       '\nExamples:\n  proxmox-watchdog discover\n  proxmox-watchdog discover 192.168.1.205\n  proxmox-watchdog discover 192.168.1.206 --driver shelly',
     )
   return deviceOptions(discover).action(async (address: string | undefined, options: Options) =>
-    cli.end(await (address === undefined ? network(cli, options) : device(cli, address, options))),
+    cli.end(await (address === undefined ? searchNetwork(cli, options) : showDevice(cli, address, options))),
   )
 }
 
-async function device(cli: Cli, address: string, options: Options): Promise<Exit> {
+async function showDevice(cli: Cli, address: string, options: Options): Promise<Exit> {
   const { discoverDevice } = await import('../discover-device.ts')
   const found = await discoverDevice(cli, address, options)
   if (!found.ok) return fail(cli, found)
@@ -46,13 +46,15 @@ async function device(cli: Cli, address: string, options: Options): Promise<Exit
     return 'ok'
   }
   const { table } = await import('../text/table.ts')
-  const { tame } = await import('../text/paint.ts')
+  const { sanitizeLine } = await import('../text/paint.ts')
   const { canvasOf } = await import('../text/canvas.ts')
   const { stateStyle } = await import('../render/power.ts')
   const { watts } = await import('../../api/words/power.ts')
   const { identity, setup } = found
   terminal.out(
-    tame(`${address}: ${identity.model}, ${identity.transport ?? 'unknown protocol'}, device id ${identity.deviceId}`),
+    sanitizeLine(
+      `${address}: ${identity.model}, ${identity.transport ?? 'unknown protocol'}, device id ${identity.deviceId}`,
+    ),
   )
   const columns = [
     { title: 'OUTLET', right: identity.outlets.every(({ outlet }) => /^\d+$/.test(outlet)) },
@@ -74,7 +76,7 @@ async function device(cli: Cli, address: string, options: Options): Promise<Exit
   return 'ok'
 }
 
-async function network(cli: Cli, options: Options): Promise<Exit> {
+async function searchNetwork(cli: Cli, options: Options): Promise<Exit> {
   const waiting = await durationOf('--wait', options.wait)
   if (!waiting.ok) return fail(cli, waiting)
   const { discoverNetwork, localNetworks } = await import('../discover-network.ts')

@@ -42,9 +42,9 @@ async function events(cli: Cli, options: Options): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const show = await showing(cli, options)
+  const show = await loadEventPrinter(cli, options)
   const { code, limit } = options
-  const { spelled } = await import('../names.ts')
+  const { canonicalName: spelled } = await import('../names.ts')
   const host = await spelled(found.client, 'host', options.host)
   const reply = await found.client.call('events', { query: { host, code, limit, since: since.at } })
   if (!reply.ok) return fail(cli, reply)
@@ -54,7 +54,7 @@ async function events(cli: Cli, options: Options): Promise<Exit> {
     : 'ok'
 }
 
-async function showing(cli: Cli, options: Options): Promise<(event: Event) => void> {
+async function loadEventPrinter(cli: Cli, options: Options): Promise<(event: Event) => void> {
   const { terminal } = cli
   if (options.json === true) return (event) => terminal.out(JSON.stringify(event))
   const { eventLine } = await import('../render/events.ts')
@@ -73,7 +73,7 @@ async function follow(
   show: (event: Event) => void,
 ): Promise<Exit> {
   const { readEvents } = await import('../event-reader.ts')
-  const { interruption, pause } = await import('../interruption.ts')
+  const { interruptSignal: interruption, pause } = await import('../interruption.ts')
   const stop = interruption()
   let after = last ?? (await newestId(client))
   let warned = false

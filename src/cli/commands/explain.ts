@@ -17,7 +17,7 @@ async function explain(cli: Cli, host: string, options: Options): Promise<Exit> 
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const { spelled } = await import('../names.ts')
+  const { canonicalName: spelled } = await import('../names.ts')
   const reply = await found.client.call('host', { host: await spelled(found.client, 'host', host) })
   if (!reply.ok) return fail(cli, reply)
   const { terminal } = cli

@@ -35,23 +35,26 @@ async function guests(cli: Cli, options: Options): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const reply = await everywhere(found.client, options.cluster)
+  const reply = await fetchGuests(found.client, options.cluster)
   if (!reply.ok) return fail(cli, reply)
-  const { spelled } = await import('../names.ts')
+  const { canonicalName: spelled } = await import('../names.ts')
   const node = await spelled(found.client, 'node', options.node)
   const wanted = { ...options, node }
-  const shown = reply.value.map((each) => ({ ...each, guests: each.guests.filter((guest) => fits(guest, wanted)) }))
+  const shown = reply.value.map((each) => ({
+    ...each,
+    guests: each.guests.filter((guest) => matchesFilters(guest, wanted)),
+  }))
   await show(cli, shown, options)
   return 'ok'
 }
 
-type Counted = Guests & { readonly brief: GuestsBrief }
+type GuestsWithSummary = Guests & { readonly brief: GuestsBrief }
 
-async function everywhere(client: Client, only: string | undefined): Promise<Reply<readonly Counted[]>> {
+async function fetchGuests(client: Client, only: string | undefined): Promise<Reply<readonly GuestsWithSummary[]>> {
   const known = await client.call('clusters')
   if (!known.ok) return known
   const all = known.value.clusters
-  const { clustersCalled, noSuchCluster } = await import('../names.ts')
+  const { clustersNamed: clustersCalled, noSuchCluster } = await import('../names.ts')
   const wanted = clustersCalled(all, only)
   if (wanted.length === 0) return noSuchCluster(all, only)
   const replies = await Promise.all(wanted.map(({ name }) => client.call('guests', { cluster: name })))
@@ -68,7 +71,7 @@ async function everywhere(client: Client, only: string | undefined): Promise<Rep
 }
 
 /** Reports whether a guest matches the filters. Templates always appear in the table, but in JSON only with --all. */
-function fits(guest: Guest, { all, node, tag, down, json }: Options): boolean {
+function matchesFilters(guest: Guest, { all, node, tag, down, json }: Options): boolean {
   return (
     (all === true || json !== true || !guest.template) &&
     (node === undefined || guest.node === node) &&
@@ -77,7 +80,7 @@ function fits(guest: Guest, { all, node, tag, down, json }: Options): boolean {
   )
 }
 
-async function show({ terminal }: Cli, found: readonly Counted[], options: Options): Promise<void> {
+async function show({ terminal }: Cli, found: readonly GuestsWithSummary[], options: Options): Promise<void> {
   const { json, node, tag, down } = options
   const bare = found.map(({ brief: _, ...each }) => each)
   if (json === true) {

@@ -25,8 +25,8 @@ async function health(cli: Cli, options: Options): Promise<Exit> {
     cli.terminal.out(JSON.stringify(value, null, 2))
     return exit
   }
-  const { count, spell } = await import('../../api/words/format.ts')
-  const last = value.lastRound === undefined ? 'no round yet' : `last round ${spell(value.lastRound.agoMs)} ago`
+  const { count, durationText } = await import('../../api/words/format.ts')
+  const last = value.lastRound === undefined ? 'no round yet' : `last round ${durationText(value.lastRound.agoMs)} ago`
   const lag = `event loop lag ${Math.round(value.loopLagMs)} ms`
   const words = healthy ? 'Healthy' : value.live ? 'Alive, not ready' : 'Unhealthy'
   cli.terminal.out(`${words}: ${count(value.rounds, 'round')}, ${value.lateRounds} late; ${last}, ${lag}.`)

@@ -73,7 +73,7 @@ async function history(cli: Cli, metric: string, target: string | undefined, opt
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const { spelled } = await import('../names.ts')
+  const { canonicalName: spelled } = await import('../names.ts')
   const cluster = await spelled(found.client, 'cluster', options.cluster)
   const query = {
     ...{ metric, target, cluster, cf: options.max === true ? 'MAX' : 'AVERAGE' },
@@ -89,7 +89,7 @@ async function history(cli: Cli, metric: string, target: string | undefined, opt
   }
   const { renderHistory } = await import('../render/history.ts')
   const { canvasOf } = await import('../text/canvas.ts')
-  const plain = options.ascii === true || !(await import('../text/canvas.ts')).drawsBlocks(cli.env)
+  const plain = options.ascii === true || !(await import('../text/canvas.ts')).supportsBlockCharacters(cli.env)
   terminal.out(renderHistory(reply.value, { ...canvasOf(terminal), plain, atMs }))
   return 'ok'
 }

@@ -45,7 +45,7 @@ async function check(cli: Cli, paths: readonly string[], options: Options): Prom
   if (!configured.ok) return fail(cli, configured)
   const { runCheck } = await import('../../app/images/run-check.ts')
   const { dockerLogins } = await import('../../images/docker-logins.ts')
-  const { interruption } = await import('../interruption.ts')
+  const { interruptSignal: interruption } = await import('../interruption.ts')
   const { settings = { paths: ['.'], repositories: [], registries: [], ignore: [] } } = configured
   const sources = paths.length === 0 ? settings : { ...settings, paths, repositories: [] }
   const plain = (options.plainHttp ?? []).map((registry) => ({ registry, url: `http://${registry}` }))

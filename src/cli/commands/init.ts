@@ -37,7 +37,7 @@ export function initCommand(cli: Cli): Command {
 
 async function initialise(cli: Cli, address: string, options: Options): Promise<Exit> {
   const { existsSync } = await import('node:fs')
-  const { writeNew } = await import('../write-new.ts')
+  const { writeNewFile: writeNew } = await import('../write-new.ts')
   // Check the output file before prompting for a password.
   if (options.output !== '-' && existsSync(options.output)) {
     return fail(cli, {

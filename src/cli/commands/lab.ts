@@ -11,7 +11,7 @@ type LabRunOptions = {
 }
 
 const MAX_PACE = 60
-const ON_HOST = {
+const HOST_FAULTS = {
   hang: 'hang the kernel of a host, so that it draws power but does not respond',
   wedge: 'hang the services of a host while its kernel still responds',
   'cut-net': 'disconnect a host from the network',
@@ -43,12 +43,14 @@ export function labCommand(cli: Cli): Command {
       const stay = options.stay ?? (!options.tour || cli.terminal.canAsk)
       cli.end(await startLabRun(cli, { ...options, stay }))
     })
-  for (const [kind, description] of Object.entries(ON_HOST)) {
+  for (const [kind, description] of Object.entries(HOST_FAULTS)) {
     lab.addCommand(
       new Command(kind)
         .description(description)
         .argument('<host>', '', inLowerCase)
-        .action(async (host: string) => cli.end(await order(cli, { kind: kind as keyof typeof ON_HOST, host }))),
+        .action(async (host: string) =>
+          cli.end(await sendToLab(cli, { kind: kind as keyof typeof HOST_FAULTS, host })),
+        ),
     )
   }
   const more = [
@@ -73,28 +75,30 @@ function stripCommand(cli: Cli): Command {
   return new Command('strip')
     .description('disconnect or reconnect the power strip; its outlets keep their state')
     .addArgument(new Argument('<how>').choices(['offline', 'online']))
-    .action(async (how: 'offline' | 'online') => cli.end(await order(cli, { kind: `strip-${how}`, strip: 'strip' })))
+    .action(async (how: 'offline' | 'online') =>
+      cli.end(await sendToLab(cli, { kind: `strip-${how}`, strip: 'strip' })),
+    )
 }
 
 function gatewayCommand(cli: Cli): Command {
   return new Command('gateway')
     .description('take the reference target down, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'up']))
-    .action(async (how: 'down' | 'up') => cli.end(await order(cli, { kind: `gateway-${how}` })))
+    .action(async (how: 'down' | 'up') => cli.end(await sendToLab(cli, { kind: `gateway-${how}` })))
 }
 
 function mainsCommand(cli: Cli): Command {
   return new Command('mains')
     .description('cut or restore mains power; the UPS lasts about half an hour')
     .addArgument(new Argument('<how>').choices(['off', 'on']))
-    .action(async (how: 'off' | 'on') => cli.end(await order(cli, { kind: `mains-${how}` })))
+    .action(async (how: 'off' | 'on') => cli.end(await sendToLab(cli, { kind: `mains-${how}` })))
 }
 
 function batteryCommand(cli: Cli): Command {
   return new Command('battery')
     .description('set the battery charge of the UPS')
     .addArgument(new Argument('<percent>').argParser(numberArgument(0, 100)))
-    .action(async (percent: number) => cli.end(await order(cli, { kind: 'set-battery', ups: 'ups', percent })))
+    .action(async (percent: number) => cli.end(await sendToLab(cli, { kind: 'set-battery', ups: 'ups', percent })))
 }
 
 const UPS_FAULTS = ['no-reply', 'stale', 'driver-gone', 'fsd', 'heard', 'silent'] as const
@@ -104,7 +108,7 @@ function upsCommand(cli: Cli): Command {
     .description('make upsd stop responding, serve stale data, lose its driver, force a shutdown, or recover')
     .addArgument(new Argument('<how>', '`silent` is the former name of `no-reply`').choices(UPS_FAULTS))
     .action(async (how: (typeof UPS_FAULTS)[number]) =>
-      cli.end(await order(cli, { kind: `ups-${how === 'no-reply' ? 'silent' : how}`, ups: 'ups' })),
+      cli.end(await sendToLab(cli, { kind: `ups-${how === 'no-reply' ? 'silent' : how}`, ups: 'ups' })),
     )
 }
 
@@ -112,14 +116,14 @@ function discordCommand(cli: Cli): Command {
   return new Command('discord')
     .description('take the alert channel down, rate-limit it, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'ratelimit', 'up']))
-    .action(async (how: 'down' | 'ratelimit' | 'up') => cli.end(await order(cli, { kind: `discord-${how}` })))
+    .action(async (how: 'down' | 'ratelimit' | 'up') => cli.end(await sendToLab(cli, { kind: `discord-${how}` })))
 }
 
 function qdeviceCommand(cli: Cli): Command {
   return new Command('qdevice')
     .description('take the QDevice of the cluster down, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'up']))
-    .action(async (how: 'down' | 'up') => cli.end(await order(cli, { kind: `qdevice-${how}` })))
+    .action(async (how: 'down' | 'up') => cli.end(await sendToLab(cli, { kind: `qdevice-${how}` })))
 }
 
 function storageCommand(cli: Cli): Command {
@@ -128,7 +132,7 @@ function storageCommand(cli: Cli): Command {
     .argument('<storage>', 'local or nas', inLowerCase)
     .addArgument(new Argument('<how>').choices(['full', 'freed']))
     .action(async (storage: string, how: 'full' | 'freed') =>
-      cli.end(await order(cli, { kind: `storage-${how}`, storage })),
+      cli.end(await sendToLab(cli, { kind: `storage-${how}`, storage })),
     )
 }
 
@@ -138,7 +142,7 @@ function guestCommand(cli: Cli): Command {
     .argument('<guest>', 'the name or ID of the guest', inLowerCase)
     .addArgument(new Argument('<how>').choices(['stop', 'start', 'hang']))
     .action(async (guest: string, how: 'stop' | 'start' | 'hang') =>
-      cli.end(await order(cli, { kind: `guest-${how}`, guest })),
+      cli.end(await sendToLab(cli, { kind: `guest-${how}`, guest })),
     )
 }
 
@@ -146,20 +150,20 @@ function backupCommand(cli: Cli): Command {
   return new Command('backup')
     .description('back up every guest now, and make this and later backups fail or succeed')
     .addArgument(new Argument('<how>').choices(['fail', 'ok']))
-    .action(async (how: 'fail' | 'ok') => cli.end(await order(cli, { kind: `backup-${how}` })))
+    .action(async (how: 'fail' | 'ok') => cli.end(await sendToLab(cli, { kind: `backup-${how}` })))
 }
 
 function updatesCommand(cli: Cli): Command {
   return new Command('new-updates')
     .description('release a new kernel and a security update for the hosts to install')
-    .action(async () => cli.end(await order(cli, { kind: 'new-updates' })))
+    .action(async () => cli.end(await sendToLab(cli, { kind: 'new-updates' })))
 }
 
 function hangRebootCommand(cli: Cli): Command {
   return new Command('hang-reboot')
     .description('make the next reboot of a host hang until the watchdog power-cycles it')
     .argument('<host>', '', inLowerCase)
-    .action(async (host: string) => cli.end(await order(cli, { kind: 'break-boot', host, boots: 1 })))
+    .action(async (host: string) => cli.end(await sendToLab(cli, { kind: 'break-boot', host, boots: 1 })))
 }
 
 export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exit> {
@@ -192,12 +196,12 @@ export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exi
   return fail(cli, { exit: end.code === 'tour-failed' ? 'software' : 'unavailable', sentence: end.sentence })
 }
 
-async function order(
+async function sendToLab(
   cli: Cli,
-  action: Parameters<typeof import('../../app/lab/lab-control.ts').orderFromLab>[1],
+  action: Parameters<typeof import('../../app/lab/lab-control.ts').sendLabCommand>[1],
 ): Promise<Exit> {
-  const { orderFromLab } = await import('../../app/lab/lab-control.ts')
-  const { chosenLab } = await import('../chosen-lab.ts')
+  const { sendLabCommand: orderFromLab } = await import('../../app/lab/lab-control.ts')
+  const { selectLab: chosenLab } = await import('../chosen-lab.ts')
   const found = await chosenLab(cli, ({ socket }) => socket)
   if (!found.ok) return fail(cli, found)
   const answer = await orderFromLab(found.paths.socket, action)

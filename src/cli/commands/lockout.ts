@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import type { Cli } from '../cli.ts'
-import { giveOrder } from '../orders.ts'
+import { sendOrder } from '../orders.ts'
 
 export function lockoutCommand(cli: Cli): Command {
   const lockout = new Command('lockout').description('manage hosts that have reached their limit of power cycles')
@@ -8,6 +8,6 @@ export function lockoutCommand(cli: Cli): Command {
     .command('clear')
     .description('let the watchdog try again; resets the count of power cycles in this outage')
     .argument('<host>')
-    .action(async (host: string) => cli.end(await giveOrder(cli, { order: 'clear-lockout', host })))
+    .action(async (host: string) => cli.end(await sendOrder(cli, { order: 'clear-lockout', host })))
   return lockout
 }

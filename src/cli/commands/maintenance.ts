@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import { durationOf } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
-import { giveOrder } from '../orders.ts'
+import { sendOrder } from '../orders.ts'
 
 type Options = { readonly for?: string; readonly end?: boolean; readonly reason: string }
 
@@ -24,8 +24,8 @@ async function maintenance(cli: Cli, host: string, options: Options): Promise<Ex
   if ((options.for === undefined) === (options.end !== true)) {
     return fail(cli, { exit: 'usage', sentence: 'Specify either a duration (--for 2h) or --end.' })
   }
-  if (options.for === undefined) return giveOrder(cli, { order: 'maintenance-end', host })
+  if (options.for === undefined) return sendOrder(cli, { order: 'maintenance-end', host })
   const lasting = await durationOf('--for', options.for)
   if (!lasting.ok) return fail(cli, lasting)
-  return giveOrder(cli, { order: 'maintenance', host, forMs: lasting.ms, reason: options.reason })
+  return sendOrder(cli, { order: 'maintenance', host, forMs: lasting.ms, reason: options.reason })
 }

@@ -55,7 +55,7 @@ async function status(cli: Cli, given: string, options: StatusOptions): Promise<
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const { spelled } = await import('../names.ts')
+  const { canonicalName: spelled } = await import('../names.ts')
   const node = await spelled(found.client, 'node', given)
   const cluster = await spelled(found.client, 'cluster', options.cluster)
   const reply = await found.client.call('nodeWatchdog', { node, query: { cluster }, timeoutMs: TIMEOUT_MS })
@@ -84,7 +84,7 @@ async function disarm(cli: Cli, node: string, options: DisarmOptions): Promise<E
   const { disarmWarning } = await import('../../api/words/actions.ts')
   const agreed = await confirm(cli, disarmWarning(node, forGood), options.yes === true)
   if (!agreed.ok) return fail(cli, agreed)
-  return order(cli, { node, cluster }, 'disarmed', async (client, by, named) => {
+  return sendAndFollow(cli, { node, cluster }, 'disarmed', async (client, by, named) => {
     const body = {
       by,
       mode,
@@ -98,23 +98,32 @@ async function disarm(cli: Cli, node: string, options: DisarmOptions): Promise<E
 }
 
 async function arm(cli: Cli, node: string, cluster: string | undefined): Promise<Exit> {
-  return order(cli, { node, cluster }, 'armed', async (client, by, named) => {
+  return sendAndFollow(cli, { node, cluster }, 'armed', async (client, by, named) => {
     const body = { by, cluster: named.cluster }
     return client.call('armNodeWatchdog', { node: named.node, body, timeoutMs: TIMEOUT_MS })
   })
 }
 
-type Named = { readonly node: string; readonly cluster: string | undefined }
+type NodeTarget = { readonly node: string; readonly cluster: string | undefined }
 
-type Answer = { readonly ok: boolean; readonly code: string; readonly sentence: string }
-type Give = (client: Client, by: string, named: Named) => Promise<Result<{ value: Answer }, Failure<{ exit: Exit }>>>
+type RequestResult = { readonly ok: boolean; readonly code: string; readonly sentence: string }
+type SendRequest = (
+  client: Client,
+  by: string,
+  named: NodeTarget,
+) => Promise<Result<{ value: RequestResult }, Failure<{ exit: Exit }>>>
 
-async function order(cli: Cli, given: Named, goal: 'armed' | 'disarmed', give: Give): Promise<Exit> {
+async function sendAndFollow(
+  cli: Cli,
+  given: NodeTarget,
+  goal: 'armed' | 'disarmed',
+  give: SendRequest,
+): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
-  const { who } = await import('../orders.ts')
+  const { requesterName: who } = await import('../orders.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const { spelled } = await import('../names.ts')
+  const { canonicalName: spelled } = await import('../names.ts')
   const named = {
     node: await spelled(found.client, 'node', given.node),
     cluster: await spelled(found.client, 'cluster', given.cluster),

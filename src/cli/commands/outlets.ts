@@ -1,8 +1,8 @@
 import { Command } from 'commander'
-import { refuseWords } from '../arguments.ts'
+import { rejectUnknownSubcommands } from '../arguments.ts'
 import type { Cli } from '../cli.ts'
 import type { SwitchOptions } from '../outlets/outlets.ts'
-import type { Wanted } from '../outlets/progress.ts'
+import type { SwitchAction } from '../outlets/progress.ts'
 
 const TARGET = 'a host, or DEVICE/OUTLET'
 const EXAMPLES = `
@@ -19,23 +19,26 @@ export function outletsCommand(cli: Cli): Command {
   const outlets = new Command('outlets')
     .description('list outlets and switch them manually')
     .addHelpText('after', EXAMPLES)
-  refuseWords(outlets, outlets.command('list', { isDefault: true }))
+  rejectUnknownSubcommands(outlets, outlets.command('list', { isDefault: true }))
     .description('list every outlet with its host, state, power draw and protection')
     .option('--json', 'print JSON')
     .action(async (options: { json?: boolean }) => {
       const { listOutlets } = await import('../outlets/outlets.ts')
       cli.end(await listOutlets(cli, options))
     })
-  switching(cli, outlets, 'on', 'turn on, and end any request that keeps it off')
-  switching(cli, outlets, 'off', 'turn off, for a while or until turned on again')
+  addSwitchCommand(cli, outlets, 'on', 'turn on, and end any request that keeps it off')
+  addSwitchCommand(cli, outlets, 'off', 'turn off, for a while or until turned on again')
     .option('--for <duration>', 'turn it on again after this, such as 2h')
     .option('--until-released', 'keep it off until `outlets on`')
-  switching(cli, outlets, 'cycle', 'turn off, wait, and turn on').option('--hold <duration>', 'how long it stays off')
-  switching(cli, outlets, 'verify', 'run a supervised power cycle to confirm that the outlet powers the host')
+  addSwitchCommand(cli, outlets, 'cycle', 'turn off, wait, and turn on').option(
+    '--hold <duration>',
+    'how long it stays off',
+  )
+  addSwitchCommand(cli, outlets, 'verify', 'run a supervised power cycle to confirm that the outlet powers the host')
   return outlets
 }
 
-function switching(cli: Cli, outlets: Command, wanted: Wanted, description: string): Command {
+function addSwitchCommand(cli: Cli, outlets: Command, wanted: SwitchAction, description: string): Command {
   return outlets
     .command(wanted)
     .description(description)

@@ -21,7 +21,7 @@ export function patchingCommand(cli: Cli): Command {
     .description('record a run as failed unless it has ended; patch-guests does this when Ansible dies')
     .argument('<run>', 'the ID of the run')
     .argument('<reason>', 'one sentence for the summary')
-    .action(async (run: string, reason: string) => cli.end(await failed(cli, run, reason)))
+    .action(async (run: string, reason: string) => cli.end(await markRunFailed(cli, run, reason)))
   return command
 }
 
@@ -39,7 +39,7 @@ async function show(cli: Cli, what: 'status' | 'history', { json }: Options): Pr
   return 'ok'
 }
 
-async function failed(cli: Cli, run: string, error: string): Promise<Exit> {
+async function markRunFailed(cli: Cli, run: string, error: string): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli, false)
   const reply = found.ok ? await found.client.call('reportPatching', { body: { run, ended: true, error } }) : found

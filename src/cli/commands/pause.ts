@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import { durationOf } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
-import { giveOrder } from '../orders.ts'
+import { sendOrder } from '../orders.ts'
 
 type Options = { readonly for?: string; readonly reason: string }
 
@@ -22,5 +22,5 @@ export function pauseCommand(cli: Cli): Command {
 async function pause(cli: Cli, host: string | undefined, options: Options): Promise<Exit> {
   const lasting = options.for === undefined ? undefined : await durationOf('--for', options.for)
   if (lasting?.ok === false) return fail(cli, lasting)
-  return giveOrder(cli, { order: 'pause', target: host ?? '*', reason: options.reason, forMs: lasting?.ms })
+  return sendOrder(cli, { order: 'pause', target: host ?? '*', reason: options.reason, forMs: lasting?.ms })
 }

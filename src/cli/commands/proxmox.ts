@@ -29,7 +29,7 @@ export function proxmoxCommand(cli: Cli): Command {
       'after',
       '\nBy default it grants the features that the configuration needs, or else views, agent and journals.\n\nExamples:\n  proxmox-watchdog proxmox role\n  proxmox-watchdog proxmox role --features views,journals,node-watchdog | ssh root@pve1 sh',
     )
-    .action(async (options: RoleOptions) => cli.end(await role(cli, options)))
+    .action(async (options: RoleOptions) => cli.end(await printRoleCommands(cli, options)))
   proxmox
     .command('check')
     .description('check each endpoint of each cluster and list missing privileges; exits with 0 if all is ok')
@@ -38,7 +38,7 @@ export function proxmoxCommand(cli: Cli): Command {
   return proxmox
 }
 
-async function role(cli: Cli, options: RoleOptions): Promise<Exit> {
+async function printRoleCommands(cli: Cli, options: RoleOptions): Promise<Exit> {
   const { isTokenName, isUserName, roleCommands } = await import('../../core/audit/access/role-commands.ts')
   const { user, token, pve } = options
   if (!isUserName(user)) {

@@ -1,10 +1,10 @@
 import { Command } from 'commander'
 import type { Cli } from '../cli.ts'
-import { giveOrder } from '../orders.ts'
+import { sendOrder } from '../orders.ts'
 
 export function resumeCommand(cli: Cli): Command {
   return new Command('resume')
     .description('end a pause; without a host, also end a dry run that the watchdog entered by itself')
     .argument('[host]', 'a host that was paused individually; by default the global pause is ended')
-    .action(async (host: string | undefined) => cli.end(await giveOrder(cli, { order: 'resume', target: host ?? '*' })))
+    .action(async (host: string | undefined) => cli.end(await sendOrder(cli, { order: 'resume', target: host ?? '*' })))
 }

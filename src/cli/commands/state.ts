@@ -29,25 +29,25 @@ async function backup(cli: Cli, file: string): Promise<Exit> {
   if (!reply.ok) return fail(cli, reply.exit === 'no' ? { ...reply, exit: 'cannotCreate' } : reply)
   cli.terminal.out(`The state was copied to ${reply.value.file}.`)
   cli.terminal.err('To restore it on a new machine you also need the following, which the backup does not include:')
-  for (const line of await leftOut(dirname(found.client.path))) cli.terminal.err(`  - ${line}`)
+  for (const line of await filesNotInBackup(dirname(found.client.path))) cli.terminal.err(`  - ${line}`)
   return 'ok'
 }
 
 /** These are the files of the state directory that a new machine needs besides the state itself. */
-const BESIDE_THE_STATE = {
+const OTHER_STATE_FILES = {
   'accounts.sqlite': 'users and API tokens',
   known_hosts: 'the SSH host keys of the nodes',
 }
 
-async function leftOut(directory: string): Promise<string[]> {
+async function filesNotInBackup(directory: string): Promise<string[]> {
   const { readdir } = await import('node:fs/promises')
   const { join } = await import('node:path')
   // If the directory cannot be listed, assume that all of the files exist.
-  const present = await readdir(directory).catch(() => Object.keys(BESIDE_THE_STATE))
+  const present = await readdir(directory).catch(() => Object.keys(OTHER_STATE_FILES))
   return [
     'the configuration file, and the environment variables of the service',
     'the files that they name: secrets, SSH keys, certificates and scripts',
-    ...Object.entries(BESIDE_THE_STATE)
+    ...Object.entries(OTHER_STATE_FILES)
       .filter(([name]) => present.includes(name))
       .map(([name, what]) => `${join(directory, name)}: ${what}`),
   ]
@@ -64,7 +64,7 @@ async function exportTo(cli: Cli, file: string | undefined): Promise<Exit> {
     cli.terminal.out(text)
     return 'ok'
   }
-  const { writeNew } = await import('../write-new.ts')
+  const { writeNewFile: writeNew } = await import('../write-new.ts')
   const written = writeNew(file, `${text}\n`)
   if (!written.ok) return fail(cli, written)
   cli.terminal.out(`The situation was written to ${file}.`)

@@ -13,7 +13,7 @@ export function uninstallCheckCommand(cli: Cli): Command {
 
 async function uninstallCheck(cli: Cli): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
-  const { leftByDaemon, leftInState } = await import('../left-behind.ts')
+  const { leftoversFromStatus: leftByDaemon, leftoversFromDirectory: leftInState } = await import('../left-behind.ts')
   // Never fall back to a lab, whose state says nothing about the real watchdog.
   const found = await clientOf(cli, false)
   if (!found.ok) return fail(cli, found)

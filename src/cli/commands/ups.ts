@@ -1,9 +1,9 @@
 import { Command } from 'commander'
-import type { UpsAnswer } from '../../api/ups.ts'
-import { durationOf, refuseWords } from '../arguments.ts'
+import type { UpsStatusResponse } from '../../api/ups.ts'
+import { durationOf, rejectUnknownSubcommands } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
-import { giveOrder } from '../orders.ts'
+import { sendOrder } from '../orders.ts'
 import type { TestOptions } from '../ups/control.ts'
 import type { PlanOptions } from '../ups/plan.ts'
 
@@ -17,7 +17,7 @@ now instead of at the next poll. Exits with 5 if the watchdog is not running.`
 
 export function upsCommand(cli: Cli): Command {
   const ups = new Command('ups').description('show and control the UPSes and the power failure plan')
-  refuseWords(ups, ups.command('status', { isDefault: true }))
+  rejectUnknownSubcommands(ups, ups.command('status', { isDefault: true }))
     .description('show each UPS and any power failure in progress')
     .option('--json', 'print JSON')
     .action(async (options: Options) => cli.end(await show(cli, options, 'renderUps')))
@@ -30,7 +30,7 @@ export function upsCommand(cli: Cli): Command {
   addPostpone(ups, cli)
   addRehearse(ups, cli)
   addTest(ups, cli)
-  addChanging(ups, cli)
+  addControlCommands(ups, cli)
   ups
     .command('notify')
     .description('poll each UPS now; use this as the NOTIFYCMD of upsmon')
@@ -50,7 +50,7 @@ Examples:
   proxmox-watchdog ups plan --runtime 8m          if the battery lasted 8 minutes
   proxmox-watchdog state export now.json && proxmox-watchdog ups plan now.json`
 
-function supposing(command: Command): Command {
+function addAssumptionOptions(command: Command): Command {
   return command
     .option('--ups <name...>', 'only these UPSes lose mains (default: all)')
     .option('--mains-back-after <duration>', 'when mains returns (default: once everything is down)')
@@ -59,7 +59,7 @@ function supposing(command: Command): Command {
 }
 
 function addPlan(ups: Command, cli: Cli): void {
-  supposing(ups.command('plan'))
+  addAssumptionOptions(ups.command('plan'))
     .description('show what would happen if mains failed now, or how the current power failure continues')
     .argument('[file]', 'a file written by `state export`; - for standard input')
     .addHelpText('after', PLAN_EPILOGUE)
@@ -84,12 +84,12 @@ function addPostpone(ups: Command, cli: Cli): void {
     .addHelpText('after', POSTPONE_EPILOGUE)
     .action(async (text: string) => {
       const delay = await durationOf('ups postpone', text)
-      cli.end(delay.ok ? await giveOrder(cli, { order: 'postpone', forMs: delay.ms }) : fail(cli, delay))
+      cli.end(delay.ok ? await sendOrder(cli, { order: 'postpone', forMs: delay.ms }) : fail(cli, delay))
     })
 }
 
 function addRehearse(ups: Command, cli: Cli): void {
-  supposing(ups.command('rehearse'))
+  addAssumptionOptions(ups.command('rehearse'))
     .description('check that each UPS, API, shell and outlet is ready for the plan, without changing anything')
     .addHelpText('after', '\nExits with 1 if a check fails.')
     .action(async (options: PlanOptions) => {
@@ -108,11 +108,11 @@ function addTest(ups: Command, cli: Cli): void {
     .option('--yes', 'do not ask for confirmation')
     .action(async (name: string | undefined, options: TestOptions) => {
       const { testBattery } = await import('../ups/control.ts')
-      cli.end(await testBattery(cli, await named(cli, name), options))
+      cli.end(await testBattery(cli, await resolveUpsName(cli, name), options))
     })
 }
 
-function addChanging(ups: Command, cli: Cli): void {
+function addControlCommands(ups: Command, cli: Cli): void {
   ups
     .command('set')
     .description('set a writable UPS variable, such as battery.charge.low')
@@ -122,7 +122,7 @@ function addChanging(ups: Command, cli: Cli): void {
     .addHelpText('after', '\nThe login needs `actions = SET` in upsd.users.')
     .action(async (variable: string, value: string, options: { readonly ups?: string }) => {
       const { setUpsVariable } = await import('../ups/control.ts')
-      const ups = await named(cli, options.ups)
+      const ups = await resolveUpsName(cli, options.ups)
       cli.end(await setUpsVariable(cli, variable, value, { ups }))
     })
   ups
@@ -133,15 +133,15 @@ function addChanging(ups: Command, cli: Cli): void {
     .addHelpText('after', '\nThe login needs `upsmon primary` or `actions = FSD` in upsd.users.')
     .action(async (name: string | undefined, options: { readonly yes?: boolean }) => {
       const { forceUpsShutdown } = await import('../ups/control.ts')
-      cli.end(await forceUpsShutdown(cli, await named(cli, name), options))
+      cli.end(await forceUpsShutdown(cli, await resolveUpsName(cli, name), options))
     })
 }
 
 /** Returns the UPS name in its configured case. If no watchdog is running, the command reports that later. */
-async function named(cli: Cli, given: string | undefined): Promise<string | undefined> {
+async function resolveUpsName(cli: Cli, given: string | undefined): Promise<string | undefined> {
   if (given === undefined) return undefined
   const { clientOf } = await import('../client.ts')
-  const { spelled } = await import('../names.ts')
+  const { canonicalName: spelled } = await import('../names.ts')
   const found = await clientOf(cli)
   return found.ok ? spelled(found.client, 'ups', given) : given
 }
@@ -152,11 +152,17 @@ async function show(cli: Cli, options: Options, how: 'renderUps' | 'renderUpsHis
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('ups')
   if (!reply.ok) return fail(cli, reply)
-  cli.terminal.out(options.json === true ? JSON.stringify(reply.value, null, 2) : await rendered(cli, reply.value, how))
+  cli.terminal.out(
+    options.json === true ? JSON.stringify(reply.value, null, 2) : await renderAnswer(cli, reply.value, how),
+  )
   return 'ok'
 }
 
-async function rendered(cli: Cli, answer: UpsAnswer, how: 'renderUps' | 'renderUpsHistory'): Promise<string> {
+async function renderAnswer(
+  cli: Cli,
+  answer: UpsStatusResponse,
+  how: 'renderUps' | 'renderUpsHistory',
+): Promise<string> {
   const render = await import('../render/ups.ts')
   const { canvasOf } = await import('../text/canvas.ts')
   return render[how](answer, canvasOf(cli.terminal))

@@ -50,19 +50,19 @@ function bootArgument(text: string): number {
 
 async function why(cli: Cli, node: string | undefined, options: Options): Promise<Exit> {
   const { journal, current, netconsole } = options
-  if (journal !== undefined) return judge(cli, node, { ...options, journal })
+  if (journal !== undefined) return explainFromFiles(cli, node, { ...options, journal })
   if (current !== undefined || netconsole !== undefined) {
     return fail(cli, { exit: 'usage', sentence: '--current and --netconsole require --journal.' })
   }
-  if (node !== undefined) return ask(cli, node, options)
+  if (node !== undefined) return explainFromWatchdog(cli, node, options)
   return fail(cli, { exit: 'usage', sentence: 'Specify a node, or a file with --journal.' })
 }
 
-async function ask(cli: Cli, given: string, { boot, json }: Options): Promise<Exit> {
+async function explainFromWatchdog(cli: Cli, given: string, { boot, json }: Options): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const { spelled } = await import('../names.ts')
+  const { canonicalName: spelled } = await import('../names.ts')
   const node = await spelled(found.client, 'node', given)
   const call = (query: { readonly boot?: number }) => {
     return found.client.call('reboots', { node, query, timeoutMs: TIMEOUT_MS })
@@ -84,12 +84,12 @@ async function ask(cli: Cli, given: string, { boot, json }: Options): Promise<Ex
   return exitOf(reboot)
 }
 
-async function judge(
+async function explainFromFiles(
   cli: Cli,
   node: string | undefined,
   options: Options & { readonly journal: string },
 ): Promise<Exit> {
-  const { judgeFiles } = await import('../journal/judge.ts')
+  const { analyzeRebootFiles: judgeFiles } = await import('../journal/judge.ts')
   const judged = await judgeFiles(options, node)
   if (!judged.ok) return fail(cli, { exit: 'no', sentence: judged.sentence })
   const { verdict } = judged

@@ -1,10 +1,10 @@
 import { parseJsonObject } from '../../core/json.ts'
-import { decoded } from './raw-lines.ts'
+import { decodeLine } from './raw-lines.ts'
 
 type Fields = Map<string, string>
 
 /** The journal fields that are needed to rebuild a log line. */
-const WANTED: ReadonlySet<string> = new Set([
+const NEEDED_FIELDS: ReadonlySet<string> = new Set([
   '__REALTIME_TIMESTAMP',
   '_BOOT_ID',
   '_HOSTNAME',
@@ -28,7 +28,7 @@ const VERBOSE = /^(\S+ \d{4}-\d\d-\d\d \d\d:\d\d:\d\d\S* \S+) \[s=[0-9a-f]+;/
  * export and verbose (systemd 257, src/shared/logs-show.c), and passes other lines through. The input is raw bytes and
  * the output is decoded text.
  */
-export class Entries {
+export class JournalEntryDecoder {
   #fields: Fields | undefined
   #stamp: string | undefined
   #object: string[] | undefined
@@ -52,7 +52,7 @@ export class Entries {
       return []
     }
     if (this.#fields !== undefined) return this.#takeField(text, this.#fields)
-    return this.#begins(text) ? [] : [decoded(text)]
+    return this.#startsVerboseEntry(text) ? [] : [decodeLine(text)]
   }
 
   /** Flushes the last entry, which has no terminator. */
@@ -62,7 +62,7 @@ export class Entries {
     return fields === undefined ? [] : this.#lines(fields)
   }
 
-  #begins(text: string): boolean {
+  #startsVerboseEntry(text: string): boolean {
     this.#stamp = text.includes('[s=') ? VERBOSE.exec(text.replace(/\p{Cc}\[[\d;]*m/gu, ''))?.[1] : undefined
     if (this.#stamp !== undefined) this.#fields = new Map()
     return this.#stamp !== undefined
@@ -73,15 +73,15 @@ export class Entries {
       const plain = text.replace(/\p{Cc}\[[\d;]*m/gu, '')
       if (plain.startsWith('    ')) {
         const [, indent, name = '', value = ''] = FIELD.exec(plain) ?? []
-        if (indent !== undefined) put(fields, name, value)
+        if (indent !== undefined) setField(fields, name, value)
         return []
       }
       const ended = this.end()
-      return [...ended, ...(this.#begins(text) || plain === '' ? [] : [decoded(text)])]
+      return [...ended, ...(this.#startsVerboseEntry(text) || plain === '' ? [] : [decodeLine(text)])]
     }
     if (text === '') return this.end()
     const [, indent, name = '', value = ''] = FIELD.exec(text) ?? []
-    if (indent === undefined && name !== '') put(fields, name, value)
+    if (indent === undefined && name !== '') setField(fields, name, value)
     else if (/^[A-Z0-9_]+$/.test(text)) this.#binary = { name: text, text: '' }
     return []
   }
@@ -99,7 +99,7 @@ export class Entries {
       if (over > 0) binary.text = `${lengthBytes(length - over)}${binary.text.slice(8, 8 + MAX_VALUE)}`
       return []
     }
-    if (this.#fields !== undefined) put(this.#fields, binary.name, binary.text.slice(8, 8 + length))
+    if (this.#fields !== undefined) setField(this.#fields, binary.name, binary.text.slice(8, 8 + length))
     this.#binary = undefined
     return []
   }
@@ -112,14 +112,14 @@ export class Entries {
   }
 
   #fromJson(json: string): readonly string[] {
-    const entry = parseJsonObject(decoded(json))
-    if (entry === undefined) return [decoded(json)]
+    const entry = parseJsonObject(decodeLine(json))
+    if (entry === undefined) return [decodeLine(json)]
     const fields: Fields = new Map()
-    for (const name of WANTED) {
+    for (const name of NEEDED_FIELDS) {
       const value = entry[name]
       const first = Array.isArray(value) && typeof value[0] !== 'number' ? value[0] : value
       // journalctl writes an array of bytes if the value is not UTF-8 or contains control characters.
-      if (Array.isArray(first)) fields.set(name, decoded(Buffer.from(first as number[]).toString('latin1')))
+      if (Array.isArray(first)) fields.set(name, decodeLine(Buffer.from(first as number[]).toString('latin1')))
       else if (typeof first === 'string' || typeof first === 'number') fields.set(name, `${first}`)
     }
     return this.#lines(fields)
@@ -146,8 +146,8 @@ export class Entries {
 }
 
 /** Stores a field. The first value wins, so that later lines of a multi-line message cannot pose as fields. */
-function put(fields: Fields, name: string, value: string): void {
-  if (WANTED.has(name) && !fields.has(name)) fields.set(name, decoded(value.slice(0, MAX_VALUE)))
+function setField(fields: Fields, name: string, value: string): void {
+  if (NEEDED_FIELDS.has(name) && !fields.has(name)) fields.set(name, decodeLine(value.slice(0, MAX_VALUE)))
 }
 
 function lengthBytes(length: number): string {

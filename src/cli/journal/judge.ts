@@ -4,8 +4,8 @@ import { classifyReboot } from '../../core/reboots/classify.ts'
 import { betweenMs, type JournalLine, parseLine, plainLine } from '../../core/reboots/journal-line.ts'
 import type { BootRecord, RebootVerdict } from '../../core/reboots/types.ts'
 import type { Result } from '../../core/result.ts'
-import { Entries } from './entries.ts'
-import { decoded, NoText, rawLines } from './raw-lines.ts'
+import { JournalEntryDecoder } from './entries.ts'
+import { BinaryFileError, decodeLine, rawLines } from './raw-lines.ts'
 
 export type RebootFiles = {
   /** The journal of the boot that ended, or `-` for standard input. If it has several boots, the last two are used. */
@@ -17,7 +17,7 @@ export type RebootFiles = {
   readonly boot?: number
 }
 
-type Judged = Result<{ node: string; verdict: RebootVerdict }>
+type RebootAnalysis = Result<{ node: string; verdict: RebootVerdict }>
 
 const REMEDY = 'Write it with LC_ALL=C journalctl -b -1 -o short-iso-precise.'
 
@@ -25,7 +25,11 @@ const REMEDY = 'Write it with LC_ALL=C journalctl -b -1 -o short-iso-precise.'
  * Determines the cause of a reboot from log files of any size, in any format that journalctl, rsyslog or dmesg writes.
  * Unreadable input is an error and never leads to a guess.
  */
-export async function judgeFiles(files: RebootFiles, node: string | undefined, now = new Date()): Promise<Judged> {
+export async function analyzeRebootFiles(
+  files: RebootFiles,
+  node: string | undefined,
+  now = new Date(),
+): Promise<RebootAnalysis> {
   const boot = files.boot ?? -1
   const journal = await journalOf(files.journal, 1 - boot)
   if (!journal.ok) return journal
@@ -51,7 +55,7 @@ export async function judgeFiles(files: RebootFiles, node: string | undefined, n
     current: begin && record(begin, true),
     also: netconsole === undefined ? {} : { netconsole: netconsole.lines },
   })
-  if (next === undefined && verdict.confidence !== 'certain' && isStillWritten(previous, now)) {
+  if (next === undefined && verdict.confidence !== 'certain' && isLiveJournal(previous, now)) {
     const sentence = `${nameOf(files.journal)} holds no reboot: its only boot is still running, and its last line is less than a minute old. Export more of the journal (-S), or the boot before (journalctl -b -1).`
     return { ok: false, sentence }
   }
@@ -75,9 +79,9 @@ const record = (lines: readonly JournalLine[], endMissing: boolean): BootRecord 
  * A journal whose last line is more recent than this belongs to a running boot. No machine reboots and exports its
  * journal that quickly, and logging in to export it adds a line.
  */
-const STILL_WRITTEN_MS = 60_000
+const LIVE_JOURNAL_AGE_MS = 60_000
 
-function isStillWritten(lines: readonly JournalLine[], now: Date): boolean {
+function isLiveJournal(lines: readonly JournalLine[], now: Date): boolean {
   const last = lines.at(-1)
   if (last?.host === undefined) return false
   const local = new Date(now.getTime() - now.getTimezoneOffset() * 60_000)
@@ -86,7 +90,7 @@ function isStillWritten(lines: readonly JournalLine[], now: Date): boolean {
     const short = `${date.toUTCString().slice(8, 11)} ${date.toISOString().slice(8, 10)} ${date.toISOString().slice(11, 19)}`
     return [parseLine(`${date.toISOString()} x y: `), parseLine(`${short} x y: `)]
   })
-  return moments.some((moment) => moment !== undefined && Math.abs(betweenMs(last, moment)) < STILL_WRITTEN_MS)
+  return moments.some((moment) => moment !== undefined && Math.abs(betweenMs(last, moment)) < LIVE_JOURNAL_AGE_MS)
 }
 
 const hostOf = (lines: readonly JournalLine[]) => lines.find(({ host }) => host !== undefined)?.host
@@ -106,7 +110,7 @@ const PAGER_IN_THE_MIDDLE = /^lines \d+-\d+(?:\/\d+)?(?: \d+%)?$/
 
 async function journalOf(file: string, max = 2): Promise<Result<Journal>> {
   const newest = new NewestBoots(max)
-  const entries = new Entries()
+  const entries = new JournalEntryDecoder()
   let first: string | undefined
   let last = ''
   const take = (text: string) => {
@@ -116,14 +120,15 @@ async function journalOf(file: string, max = 2): Promise<Result<Journal>> {
     last = line
     newest.take(line.startsWith('lines ') || line.startsWith('(END)') ? line.replace(PAGER, '') : line)
   }
-  const read = await reading(file, (line) => {
+  const read = await forEachLine(file, (line) => {
     for (const text of entries.take(line)) take(text)
   })
   if (!read.ok) return read
   for (const text of entries.end()) take(text)
-  const boots = newest.boots.map(readable)
+  const boots = newest.boots.map(parseBoot)
   const lines = boots.flatMap((boot) => (boot.lines.length === 0 ? [] : [boot.lines]))
-  const refusal = boots.find(({ why }) => why !== undefined)?.why ?? (isInOrder(lines) ? undefined : DISORDER)
+  const refusal =
+    boots.find(({ why }) => why !== undefined)?.why ?? (isInOrder(lines) ? undefined : OUT_OF_ORDER_MESSAGE)
   if (refusal === undefined && lines.length > 0) {
     return { ok: true, boots: lines, isCut: read.cut !== '' || PAGER_IN_THE_MIDDLE.test(last.trim()) }
   }
@@ -132,10 +137,10 @@ async function journalOf(file: string, max = 2): Promise<Result<Journal>> {
 }
 
 /** Matches a time of day near the start of a line, which suggests a log line. */
-const TIMED = /^.{0,40}?\d\d?[:.h]\d\d[:.m]\d\d/
+const STARTS_WITH_TIME = /^.{0,40}?\d\d?[:.h]\d\d[:.m]\d\d/
 
 /** Parses the lines of one boot, and sets `why` if they are unusable. Login banners and shell prompts are skipped. */
-function readable(texts: readonly string[]): { readonly lines: readonly JournalLine[]; readonly why?: string } {
+function parseBoot(texts: readonly string[]): { readonly lines: readonly JournalLine[]; readonly why?: string } {
   const lines: JournalLine[] = []
   let unread: string | undefined
   let unreadLines = 0
@@ -146,7 +151,7 @@ function readable(texts: readonly string[]): { readonly lines: readonly JournalL
     if (line !== undefined) {
       if (before !== undefined && line.timeMs !== before.timeMs) backwards += line.timeMs < before.timeMs ? 1 : -1
       lines.push(line)
-    } else if (lines.length > 0 && TIMED.test(text)) {
+    } else if (lines.length > 0 && STARTS_WITH_TIME.test(text)) {
       unread = text
       unreadLines += 1
     }
@@ -154,7 +159,7 @@ function readable(texts: readonly string[]): { readonly lines: readonly JournalL
   if (unread !== undefined && unreadLines > lines.length / 10) {
     return { lines, why: `lines in an unknown format, such as “${shortened(unread)}”` }
   }
-  if (isCutOffAtTheRight(lines)) {
+  if (isTruncatedByPager(lines)) {
     return { lines, why: 'lines that a pager cut off at the right edge (--no-pager keeps them whole)' }
   }
   if (backwards > 2) return { lines, why: 'the newest line first (journalctl -r)' }
@@ -165,22 +170,22 @@ function readable(texts: readonly string[]): { readonly lines: readonly JournalL
  * Detects lines truncated to the terminal width. journalctl's pager (`less -S`) ends them with `>`, and journalctl
  * itself with `…`.
  */
-function isCutOffAtTheRight(lines: readonly JournalLine[]): boolean {
+function isTruncatedByPager(lines: readonly JournalLine[]): boolean {
   const width = lines.reduce((max, { text }) => Math.max(max, text.length), 0)
   const widest = lines.filter(({ text }) => text.length === width && /[>…]$/.test(text))
   return new Set(widest.map(({ message }) => message)).size > 2
 }
 
-const DISORDER = 'an older part after a newer one: put the oldest file first (cat syslog.1 syslog)'
+const OUT_OF_ORDER_MESSAGE = 'an older part after a newer one: put the oldest file first (cat syslog.1 syslog)'
 /** A clock correction after boot is assumed to be smaller than this. */
-const DISORDER_MS = 12 * 3_600_000
+const MAX_CLOCK_CORRECTION_MS = 12 * 3_600_000
 
 function isInOrder(boots: readonly (readonly JournalLine[])[]): boolean {
   const ends = boots.flatMap((lines) => [lines[0], lines.at(-1)]).filter((line) => line !== undefined)
   // Timestamps relative to boot cannot be compared across boots.
   if (ends.some(({ host, timeMs, uptimeS }) => host === undefined || timeMs === (uptimeS ?? -1) * 1000)) return true
   const [first, last] = [ends[0], ends.at(-1)]
-  return first === undefined || last === undefined || betweenMs(first, last) > -DISORDER_MS
+  return first === undefined || last === undefined || betweenMs(first, last) > -MAX_CLOCK_CORRECTION_MS
 }
 
 const shortened = (text: string) => (text.length > 80 ? `${text.slice(0, 79)}…` : text)
@@ -190,8 +195,8 @@ const MAX_LINES = 10_000
 
 async function newestLines(file: string): Promise<Result<{ lines: readonly string[] }>> {
   let lines: string[] = []
-  const read = await reading(file, (line) => {
-    const text = plainLine(decoded(line)).trimEnd()
+  const read = await forEachLine(file, (line) => {
+    const text = plainLine(decodeLine(line)).trimEnd()
     if (text !== '') lines.push(text)
     if (lines.length > 2 * MAX_LINES) lines = lines.slice(-MAX_LINES)
   })
@@ -199,7 +204,7 @@ async function newestLines(file: string): Promise<Result<{ lines: readonly strin
 }
 
 /** Passes each line of a file to `take`. `cut` is the text after the last newline. */
-async function reading(file: string, take: (line: string) => void): Promise<Result<{ cut: string }>> {
+async function forEachLine(file: string, take: (line: string) => void): Promise<Result<{ cut: string }>> {
   let cut = ''
   try {
     const ending = (rest: string) => {
@@ -208,7 +213,7 @@ async function reading(file: string, take: (line: string) => void): Promise<Resu
     for await (const lines of rawLines(file, ending)) for (const line of lines) take(line)
     return { ok: true, cut }
   } catch (error) {
-    if (error instanceof NoText) return { ok: false, sentence: `${nameOf(file)} ${error.message}` }
+    if (error instanceof BinaryFileError) return { ok: false, sentence: `${nameOf(file)} ${error.message}` }
     const code = (error as NodeJS.ErrnoException).code ?? 'unknown'
     return { ok: false, sentence: `${nameOf(file)} cannot be read (${code}).` }
   }

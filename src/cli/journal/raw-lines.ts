@@ -2,14 +2,14 @@ import { createReadStream } from 'node:fs'
 import { createGunzip } from 'node:zlib'
 
 /** Thrown if a file is not text. The message says what the file is and how to convert it. */
-export class NoText extends Error {}
+export class BinaryFileError extends Error {}
 
 const CHUNK_BYTES = 256 * 1024
 /** Longer lines are truncated. A single JSON entry may contain a whole core dump. */
 const MAX_LINE = 1024 * 1024
 
 /** Binary formats, identified by their magic bytes. */
-const NO_TEXT: readonly (readonly [string, (file: string) => string])[] = [
+const BINARY_FORMATS: readonly (readonly [string, (file: string) => string])[] = [
   ['LPKSHHRH', (file) => `is a binary journal file; convert it with journalctl --file ${file} -o short-iso-precise`],
   ['\u00fd7zXZ', (file) => `is compressed; unpack it with xz -dc ${file}`],
   ['(\u00b5/\u00fd', (file) => `is compressed; unpack it with zstd -dc ${file}`],
@@ -47,8 +47,8 @@ async function* asText(input: AsyncIterable<Buffer>, file: string): AsyncGenerat
     first = Buffer.concat([first, next.value])
   }
   const begin = first.toString('latin1', 0, 8)
-  const found = NO_TEXT.find(([magic]) => begin.startsWith(magic))
-  if (found !== undefined) throw new NoText(found[1](file === '-' ? 'FILE' : file))
+  const found = BINARY_FORMATS.find(([magic]) => begin.startsWith(magic))
+  if (found !== undefined) throw new BinaryFileError(found[1](file === '-' ? 'FILE' : file))
   async function* all(): AsyncGenerator<Buffer> {
     if (first.length > 0) yield first
     for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) yield next.value
@@ -59,7 +59,7 @@ async function* asText(input: AsyncIterable<Buffer>, file: string): AsyncGenerat
     yield* unpacked
     return
   }
-  const wide = wideEncoding(begin)
+  const wide = detectUtf16(begin)
   if (wide === undefined) yield* all()
   else {
     const decoder = new TextDecoder(wide)
@@ -68,17 +68,17 @@ async function* asText(input: AsyncIterable<Buffer>, file: string): AsyncGenerat
 }
 
 /** Detects UTF-16, which PowerShell uses for redirected output. */
-function wideEncoding(begin: string): 'utf-16le' | 'utf-16be' | undefined {
+function detectUtf16(begin: string): 'utf-16le' | 'utf-16be' | undefined {
   if (begin.startsWith('\u00ff\u00fe') || /^(?:[^\0]\0){4}$/.test(begin)) return 'utf-16le'
   return begin.startsWith('\u00fe\u00ff') || /^(?:\0[^\0]){4}$/.test(begin) ? 'utf-16be' : undefined
 }
 
-const BEYOND_ASCII = /[\u0080-\u00ff]/
+const NON_ASCII = /[\u0080-\u00ff]/
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 
 /** Decodes a line of raw bytes as UTF-8, falling back to Latin-1. */
-export function decoded(line: string): string {
-  if (!BEYOND_ASCII.test(line)) return line
+export function decodeLine(line: string): string {
+  if (!NON_ASCII.test(line)) return line
   try {
     return utf8.decode(Buffer.from(line, 'latin1'))
   } catch {

@@ -4,21 +4,21 @@ import { operationBrief } from '../../api/words/power.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
-import { interruption, pause } from '../interruption.ts'
-import { type Paint, painter, SEVERITY_STYLE, tame } from '../text/paint.ts'
-import { concerns, Progress, type Subject, subjectOf, type Wanted } from './progress.ts'
+import { interruptSignal, pause } from '../interruption.ts'
+import { type Paint, painter, SEVERITY_STYLE, sanitizeLine } from '../text/paint.ts'
+import { affectsTarget, Progress, type SwitchAction, type SwitchTarget, subjectOf } from './progress.ts'
 
-const EVERY_MS = 500
+const POLL_INTERVAL_MS = 500
 /**
  * After this many polls without a power operation, an outlet that is already in the requested state counts as success.
  */
-const SETTLED = 3
+const IDLE_POLLS_UNTIL_DONE = 3
 /** After this many polls without a power operation, the outcome is reported as unknown. */
-const PATIENCE = 20
+const MAX_IDLE_POLLS = 20
 
-export type Followed = {
-  readonly subject: Subject
-  readonly wanted: Wanted
+export type FollowedOrder = {
+  readonly subject: SwitchTarget
+  readonly wanted: SwitchAction
   readonly operation: string | undefined
   /** Only events after this ID belong to the request. */
   readonly afterId: number
@@ -28,14 +28,14 @@ export type Followed = {
  * Prints each step of a power request until it ends. It polls the event history instead of streaming it, so that it can
  * keep following the operation across a restart of the watchdog.
  */
-export async function followOrder(cli: Cli, client: Client, followed: Followed): Promise<Exit> {
-  const stop = interruption()
-  const view = new View(cli)
+export async function followOrder(cli: Cli, client: Client, followed: FollowedOrder): Promise<Exit> {
+  const stop = interruptSignal()
+  const view = new ProgressView(cli)
   const progress = new Progress(followed.subject, followed.wanted, followed.operation)
   let afterId = followed.afterId
   let idle = 0
   while (!stop.aborted) {
-    const [status, history] = await look(client, afterId)
+    const [status, history] = await pollStatusAndEvents(client, afterId)
     if (status === undefined || history === undefined) {
       view.away()
     } else {
@@ -44,18 +44,19 @@ export async function followOrder(cli: Cli, client: Client, followed: Followed):
         afterId = Math.max(afterId, event.id ?? 0)
         if (progress.take(event)) view.report(event.at, event.severity, event.sentence)
       }
-      const operation = status.operations.find((each) => concerns(each, followed.subject))
+      const operation = status.operations.find((each) => affectsTarget(each, followed.subject))
       if (operation !== undefined) progress.adopt(operation.id)
       const verifying = isVerifying(status, followed)
       if (progress.exit !== undefined && operation === undefined) return view.end(progress.exit)
       idle = operation === undefined && !verifying ? idle + 1 : 0
-      if (idle > SETTLED && isAsWanted(status, followed)) return view.end('ok')
-      if (idle > PATIENCE) return fail(cli, { exit: 'unknownOutcome', sentence: view.lost(followed.subject.target) })
+      if (idle > IDLE_POLLS_UNTIL_DONE && isInRequestedState(status, followed)) return view.end('ok')
+      if (idle > MAX_IDLE_POLLS)
+        return fail(cli, { exit: 'unknownOutcome', sentence: view.lost(followed.subject.target) })
       view.wait(
         operation === undefined ? (verifying ? 'waiting for the host to respond' : '') : operationBrief(operation),
       )
     }
-    await pause(EVERY_MS, stop)
+    await pause(POLL_INTERVAL_MS, stop)
   }
   view.clear()
   return fail(cli, {
@@ -67,30 +68,30 @@ export async function followOrder(cli: Cli, client: Client, followed: Followed):
 /**
  * Fetches the status before the events, so that the events include the end of any operation missing from the status.
  */
-async function look(client: Client, after: number) {
+async function pollStatusAndEvents(client: Client, after: number) {
   const status = await client.call('status')
   if (!status.ok) return [undefined, undefined] as const
   const history = await client.call('events', { query: { after, limit: 500 } })
   return [status.value, history.ok ? history.value.events : undefined] as const
 }
 
-function isVerifying(status: Status, { wanted, subject }: Followed): boolean {
+function isVerifying(status: Status, { wanted, subject }: FollowedOrder): boolean {
   if (wanted !== 'verify') return false
   return status.hosts.find(({ name }) => name === subject.host)?.mapping.verifying !== undefined
 }
 
 /** Reports whether the outlets are already in the requested state, in which case no power operation is started. */
-function isAsWanted(status: Status, { wanted, subject }: Followed): boolean {
+function isInRequestedState(status: Status, { wanted, subject }: FollowedOrder): boolean {
   if (wanted !== 'on' && wanted !== 'off') return false
   const outlets = (subjectOf(status, subject.target)?.outlets ?? []).filter(({ level }) => (level ?? 0) === 0)
   return outlets.length > 0 && outlets.every(({ state }) => state === wanted)
 }
 
 /** Prints the steps of an operation. On a terminal, a status line below them shows what it is waiting for. */
-class View {
+class ProgressView {
   readonly #cli: Cli
   readonly #paint: Paint
-  #away = false
+  #isUnreachable = false
 
   constructor(cli: Cli) {
     this.#cli = cli
@@ -100,7 +101,7 @@ class View {
   report(at: string, severity: keyof typeof SEVERITY_STYLE, sentence: string): void {
     this.clear()
     this.#cli.terminal.out(
-      `${this.#paint('dim', clockTime(at))}  ${this.#paint(SEVERITY_STYLE[severity], tame(sentence))}`,
+      `${this.#paint('dim', clockTime(at))}  ${this.#paint(SEVERITY_STYLE[severity], sanitizeLine(sentence))}`,
     )
   }
 
@@ -113,17 +114,17 @@ class View {
   }
 
   away(): void {
-    if (!this.#away) {
+    if (!this.#isUnreachable) {
       this.clear()
       this.#cli.terminal.err(
         'The watchdog is not responding. Waiting for it: it continues the operation when it is back.',
       )
     }
-    this.#away = true
+    this.#isUnreachable = true
   }
 
   back(): void {
-    this.#away = false
+    this.#isUnreachable = false
   }
 
   end(exit: Exit): Exit {

@@ -1,16 +1,16 @@
 import type { OrderRequest } from '../../api/power.ts'
 import type { Status } from '../../api/status.ts'
-import { switchedLines, switchSentence } from '../../api/words/actions.ts'
+import { describeSwitchedOutlets, switchSentence } from '../../api/words/actions.ts'
 import { durationOf } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import { type Client, clientOf, type Reply } from '../client.ts'
 import { confirm } from '../confirm.ts'
 import type { Exit } from '../exit-codes.ts'
-import { who } from '../orders.ts'
+import { requesterName } from '../orders.ts'
 import { deviceLines, outletsTable } from '../render/power.ts'
 import { canvasOf } from '../text/canvas.ts'
 import { followOrder } from './follow.ts'
-import { type Subject, subjectOf, type Wanted } from './progress.ts'
+import { type SwitchAction, type SwitchTarget, subjectOf } from './progress.ts'
 
 export async function listOutlets(cli: Cli, options: { readonly json?: boolean }): Promise<Exit> {
   const found = await clientOf(cli)
@@ -41,10 +41,15 @@ export type SwitchOptions = {
   readonly hold?: string
 }
 
-type Times = { readonly untilMs?: number | 'release'; readonly holdMs?: number }
+type SwitchDurations = { readonly untilMs?: number | 'release'; readonly holdMs?: number }
 
 /** Asks for confirmation, sends the power request, and prints each step until it ends. */
-export async function switchOutlet(cli: Cli, wanted: Wanted, target: string, options: SwitchOptions): Promise<Exit> {
+export async function switchOutlet(
+  cli: Cli,
+  wanted: SwitchAction,
+  target: string,
+  options: SwitchOptions,
+): Promise<Exit> {
   const times = await timesOf(wanted, options)
   if (!times.ok) return fail(cli, times)
   const found = await clientOf(cli)
@@ -56,7 +61,7 @@ export async function switchOutlet(cli: Cli, wanted: Wanted, target: string, opt
   if (subject === undefined) return fail(cli, { exit: 'no', sentence: unknownTarget(status.value, target) })
   const agreed = await confirm(
     cli,
-    foretell(status.value, subject, wanted, { ...times.value, protected: options.protected }),
+    describeSwitch(status.value, subject, wanted, { ...times.value, protected: options.protected }),
     options.yes === true,
   )
   if (!agreed.ok) return fail(cli, agreed)
@@ -69,7 +74,7 @@ export async function switchOutlet(cli: Cli, wanted: Wanted, target: string, opt
   return followOrder(cli, client, { subject, wanted, operation: reply.value.operation, afterId: afterId.value })
 }
 
-async function timesOf(wanted: Wanted, options: SwitchOptions): Promise<Reply<Times>> {
+async function timesOf(wanted: SwitchAction, options: SwitchOptions): Promise<Reply<SwitchDurations>> {
   const wrong = (sentence: string) => ({ ok: false as const, exit: 'usage' as const, sentence })
   if (wanted === 'off') {
     if ((options.for === undefined) === (options.untilReleased !== true)) {
@@ -84,9 +89,15 @@ async function timesOf(wanted: Wanted, options: SwitchOptions): Promise<Reply<Ti
   return hold.ok ? { ok: true, value: { holdMs: hold.ms } } : hold
 }
 
-function orderOf(cli: Cli, wanted: Wanted, target: string, options: SwitchOptions, times: Times): OrderRequest {
+function orderOf(
+  cli: Cli,
+  wanted: SwitchAction,
+  target: string,
+  options: SwitchOptions,
+  times: SwitchDurations,
+): OrderRequest {
   return {
-    by: who(cli.env),
+    by: requesterName(cli.env),
     order: 'switch',
     target,
     goal: wanted === 'verify' ? 'cycle' : wanted,
@@ -109,12 +120,12 @@ async function newestId(client: Client): Promise<Reply<number>> {
   return reply.ok ? { ok: true, value: reply.value.events[0]?.id ?? 0 } : reply
 }
 
-type Details = { readonly protected?: boolean; readonly untilMs?: number | 'release'; readonly holdMs?: number }
+type SwitchDetails = { readonly protected?: boolean; readonly untilMs?: number | 'release'; readonly holdMs?: number }
 
 /** Describes what a request will do, for the confirmation prompt. */
-function foretell(status: Status, subject: Subject, wanted: Wanted, times: Details): string {
+function describeSwitch(status: Status, subject: SwitchTarget, wanted: SwitchAction, times: SwitchDetails): string {
   const host = status.hosts.find(({ name }) => name === subject.host)
-  const lines = switchedLines(subject.outlets, host, wanted)
+  const lines = describeSwitchedOutlets(subject.outlets, host, wanted)
   for (const { sentence } of host?.mapping.doubts ?? []) lines.push(`WARNING: ${sentence} Check the cabling first.`)
   if (subject.outlets.some((outlet) => outlet.protected)) {
     lines.push(

@@ -5,7 +5,7 @@ import { findName } from '../../core/find-name.ts'
 import type { Exit } from '../exit-codes.ts'
 
 /** The target of a power command, which is either a host or an outlet given as DEVICE/OUTLET. */
-export type Subject = {
+export type SwitchTarget = {
   /** The name of the target as it is sent in the request. */
   readonly target: string
   readonly host?: string
@@ -13,7 +13,7 @@ export type Subject = {
 }
 
 /** Looks up a host or outlet by name. Returns undefined if there is none. */
-export function subjectOf(status: Status, name: string): Subject | undefined {
+export function subjectOf(status: Status, name: string): SwitchTarget | undefined {
   const all = [...status.hosts.flatMap(({ outlets }) => outlets), ...status.otherOutlets]
   const nameOf = ({ device, outlet }: Outlet) => `${device}/${outlet}`
   const target = findName([...status.hosts.map((host) => host.name), ...all.map(nameOf)], name)
@@ -25,22 +25,22 @@ export function subjectOf(status: Status, name: string): Subject | undefined {
 }
 
 /** Reports whether a power operation affects the subject, under any of its names. */
-export function concerns(operation: Pick<Operation, 'target'>, subject: Subject): boolean {
+export function affectsTarget(operation: Pick<Operation, 'target'>, subject: SwitchTarget): boolean {
   return isAbout(operation.target, subject)
 }
 
 /** The watchdog treats a host's only outlet as the host itself, so it may report either name. */
-function isAbout(target: string | undefined, subject: Subject): boolean {
+function isAbout(target: string | undefined, subject: SwitchTarget): boolean {
   return (
     target !== undefined &&
     (target === subject.host || target === subject.target || target === `outlet:${subject.target}`)
   )
 }
 
-export type Wanted = 'on' | 'off' | 'cycle' | 'verify'
+export type SwitchAction = 'on' | 'off' | 'cycle' | 'verify'
 
 /** Maps the final event of each kind of power operation to an exit status. */
-const ENDS: Readonly<Record<Wanted, Readonly<Record<string, Exit>>>> = {
+const EXIT_BY_EVENT: Readonly<Record<SwitchAction, Readonly<Record<string, Exit>>>> = {
   cycle: { 'cycle-done': 'ok', 'cycle-failed': 'failed', 'cycle-abandoned': 'abandoned', 'switched-on': 'cutShort' },
   off: { 'outlets-off': 'ok', 'cycle-failed': 'failed', 'cycle-abandoned': 'abandoned', 'switched-on': 'cutShort' },
   on: {
@@ -62,13 +62,13 @@ const ENDS: Readonly<Record<Wanted, Readonly<Record<string, Exit>>>> = {
 
 /** Tracks the progress of one request. It must receive events in ID order, and leaves timeouts to the caller. */
 export class Progress {
-  readonly #subject: Subject
-  readonly #wanted: Wanted
+  readonly #subject: SwitchTarget
+  readonly #wanted: SwitchAction
   readonly #operations = new Set<string>()
   #suspect = false
   exit: Exit | undefined
 
-  constructor(subject: Subject, wanted: Wanted, operation: string | undefined) {
+  constructor(subject: SwitchTarget, wanted: SwitchAction, operation: string | undefined) {
     this.#subject = subject
     this.#wanted = wanted
     if (operation !== undefined) this.#operations.add(operation)
@@ -88,7 +88,7 @@ export class Progress {
       event.operation === undefined ? isAbout(event.host, this.#subject) : this.#operations.has(event.operation)
     if (!ours) return false
     if (event.code === 'mapping-suspect') this.#suspect = true
-    const end = ENDS[this.#wanted][event.code]
+    const end = EXIT_BY_EVENT[this.#wanted][event.code]
     // A fallback restarts the operation after a failure, so the last outcome wins.
     if (end !== undefined) this.exit = this.#suspect && end !== 'ok' ? 'unproven' : end
     if (event.code === 'cycle-fallback' || event.code === 'cycle-planned') this.exit = undefined

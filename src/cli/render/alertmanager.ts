@@ -1,15 +1,15 @@
-import type { PlacedFinding, Way } from '../../alertmanager/check.ts'
+import type { AlertDestination, PlacedFinding } from '../../alertmanager/check.ts'
 import { withBothNames } from '../../api/former-names.ts'
-import { spell } from '../../api/words/format.ts'
+import { durationText } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { type Style, tame } from '../text/paint.ts'
+import { type Style, sanitizeLine } from '../text/paint.ts'
 
-export type Checked = {
+export type AlertmanagerReport = {
   readonly file: string
   readonly findings: readonly PlacedFinding[]
-  readonly deadMan: readonly Way[]
-  readonly critical: readonly Way[]
+  readonly deadMan: readonly AlertDestination[]
+  readonly critical: readonly AlertDestination[]
   /** The receiver YAML to paste into the file, if one is needed. */
   readonly receiver?: string | undefined
 }
@@ -19,14 +19,14 @@ const STYLES: Readonly<Record<PlacedFinding['severity'], Style>> = { error: 'red
 /**
  * Renders each finding with its position, impact and remedy, followed by the alert routes and the receiver to paste.
  */
-export function renderCheck(checked: Checked, deadMan: string, canvas: Canvas): string {
+export function renderCheck(checked: AlertmanagerReport, deadMan: string, canvas: Canvas): string {
   const { findings, file } = checked
   const { paint, columns } = canvas
   const lines = findings.flatMap((found) => findingLines(found, file, canvas))
   if (lines.length > 0) lines.push('')
-  lines.push(paint('bold', `${tame(file)}: ${counts(findings)}`))
-  lines.push(wrap(`  ${tame(deadMan)} goes to ${waysWords(checked.deadMan)}.`, columns, '  '))
-  lines.push(wrap(`  A critical alert goes to ${waysWords(checked.critical)}.`, columns, '  '))
+  lines.push(paint('bold', `${sanitizeLine(file)}: ${counts(findings)}`))
+  lines.push(wrap(`  ${sanitizeLine(deadMan)} goes to ${describeRoutes(checked.deadMan)}.`, columns, '  '))
+  lines.push(wrap(`  A critical alert goes to ${describeRoutes(checked.critical)}.`, columns, '  '))
   if (checked.receiver !== undefined) {
     // The YAML is not wrapped, because that would make it invalid.
     lines.push(
@@ -41,11 +41,11 @@ export function renderCheck(checked: Checked, deadMan: string, canvas: Canvas): 
 
 function findingLines(found: PlacedFinding, file: string, { paint, columns }: Canvas): string[] {
   const { severity, code, line, column, sentence, why, remedy } = found
-  const place = line === undefined ? tame(file) : `${tame(file)}:${line}:${column}`
+  const place = line === undefined ? sanitizeLine(file) : `${sanitizeLine(file)}:${line}:${column}`
   return [
-    wrap(`${place}: ${paint(STYLES[severity], severity)} ${code}: ${tame(sentence)}`, columns, '  '),
-    wrap(`  Why: ${tame(why)}`, columns, '       '),
-    wrap(`  Do:  ${tame(remedy)}`, columns, '       '),
+    wrap(`${place}: ${paint(STYLES[severity], severity)} ${code}: ${sanitizeLine(sentence)}`, columns, '  '),
+    wrap(`  Why: ${sanitizeLine(why)}`, columns, '       '),
+    wrap(`  Do:  ${sanitizeLine(remedy)}`, columns, '       '),
   ]
 }
 
@@ -57,19 +57,19 @@ function counts(findings: readonly PlacedFinding[]): string {
   return words.length === 0 ? 'no problems found' : words.join(', ')
 }
 
-function waysWords(ways: readonly Way[]): string {
+function describeRoutes(ways: readonly AlertDestination[]): string {
   if (ways.length === 0) return 'nobody'
   return ways
     .map(({ receiver, tellsSomebody, everyMs }) => {
       if (receiver === '') return 'nobody'
-      const remark = tellsSomebody ? `repeated every ${spell(everyMs)}` : 'which notifies nobody'
-      return `${tame(receiver)} (${remark})`
+      const remark = tellsSomebody ? `repeated every ${durationText(everyMs)}` : 'which notifies nobody'
+      return `${sanitizeLine(receiver)} (${remark})`
     })
     .join(' and to ')
 }
 
 /** Returns the result of the check for `--json`. */
-export function checkAsJson({ file, findings, deadMan, critical, receiver }: Checked): object {
+export function checkAsJson({ file, findings, deadMan, critical, receiver }: AlertmanagerReport): object {
   return withBothNames('alertmanager check --json', {
     file,
     ok: findings.every(({ severity }) => severity !== 'error'),
@@ -78,7 +78,7 @@ export function checkAsJson({ file, findings, deadMan, critical, receiver }: Che
       severity,
       line,
       column,
-      path: pathWords(path),
+      path: formatPath(path),
       sentence,
       why,
       remedy,
@@ -89,7 +89,7 @@ export function checkAsJson({ file, findings, deadMan, critical, receiver }: Che
 }
 
 /** Formats a path like `route.routes[0].receiver`. */
-function pathWords(path: PlacedFinding['path']): string {
+function formatPath(path: PlacedFinding['path']): string {
   return path.reduce<string>(
     (text, step) => `${text}${typeof step === 'number' ? `[${step}]` : text === '' ? step : `.${step}`}`,
     '',

@@ -1,13 +1,20 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { delivery, incident, LEGS, troubled } from '../../../test/faces/alert-situation.ts'
+import { alertingWithProblems, delivery, incident, LEGS } from '../../../test/faces/alert-situation.ts'
 import { ago, HOUR, MINUTE, NOON } from '../../../test/faces/clock.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
 import { alertOf, alertReportOf, briefOf, deliveryOf, silenceOf } from '../../http/views/alerts.ts'
 import type { IncidentDetail } from '../../ports/alerting.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { forTerminal, painter } from '../text/paint.ts'
-import { alertsTable, deadLettersTable, legsTable, messagesTable, renderAlert, silencesTable } from './alerts.ts'
-import { alertsBrief } from './status.ts'
+import {
+  alertsTable,
+  deadLettersTable,
+  drillResultsTable,
+  messagesTable,
+  renderAlert,
+  silencesTable,
+} from './alerts.ts'
+import { alertSummaryLine } from './status.ts'
 
 const zone = process.env.TZ
 beforeAll(() => {
@@ -20,7 +27,7 @@ afterAll(() => {
 
 const paint = painter(false)
 const golden = (name: string) => new URL(`../../../test/golden/cli/${name}.txt`, import.meta.url).pathname
-const alerting = troubled()
+const alerting = alertingWithProblems()
 const report = (id: number) => (on: Canvas) => renderAlert(alertReportOf(alerting.show(id) as IncidentDetail, NOON), on)
 const canvas = { paint, columns: 0 }
 const lines = (all: readonly string[]) => all.join('\n')
@@ -66,7 +73,7 @@ describe('rendering of alerts', () => {
       'alerts-drill',
       (on: Canvas) =>
         lines(
-          legsTable(
+          drillResultsTable(
             LEGS.map((leg) => ({ ...leg })),
             on,
           ),
@@ -118,7 +125,7 @@ describe('rendering of alerts', () => {
       ...renderAlert(alertReportOf(shown, NOON), { paint, columns: 60 }).split('\n'),
       ...deadLettersTable([deliveryOf(sent, NOON)], canvas),
       ...silencesTable([silenceOf(silence, NOON)], canvas),
-      ...legsTable([{ channel: evil, ok: false, sentence: evil }], canvas),
+      ...drillResultsTable([{ channel: evil, ok: false, sentence: evil }], canvas),
     ]
     for (const text of texts) expect(text).not.toMatch(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u)
     expect(texts.join('\n')).toContain('\\u001b[2J\\u0007x y\\u202e z')
@@ -134,7 +141,7 @@ describe('rendering of alerts', () => {
     const servers = [{ name: 'a:9093' }, { name: 'b:9093', awaySinceMs: NOON.wallMs - 5 * MINUTE }]
     const briefs = [{}, { failingSinceMs: NOON.wallMs - HOUR }].map((own) => {
       const { failingSinceMs: _, ...channel } = { failingSinceMs: 0, ...status.channels[0], channel: 'am', servers }
-      return alertsBrief(briefOf({ ...status, channels: [{ ...channel, ...own } as never] }, NOON), paint)
+      return alertSummaryLine(briefOf({ ...status, channels: [{ ...channel, ...own } as never] }, NOON), paint)
     })
     expect(briefs[0]).toContain('b:9093 of am has been unreachable for 5 min')
     expect(briefs[1]).toContain('channel am has been failing for 1 h')

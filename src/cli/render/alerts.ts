@@ -2,16 +2,16 @@ import type { Alert, AlertReport, Delivery, DrillLeg, Silence } from '../../api/
 import {
   alertRemarks,
   alertSentences,
-  brief,
   deliveryRemarks,
   otherAnnotations,
   reasonOf,
   stateSentence,
+  truncateLine,
 } from '../../api/words/alerts.ts'
-import { localTime, spell, until } from '../../api/words/format.ts'
+import { durationText, formatTimeUntil, localTime } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { type Style, tame } from '../text/paint.ts'
+import { type Style, sanitizeLine } from '../text/paint.ts'
 import { type Cell, table } from '../text/table.ts'
 
 const ALERT_STYLE: Readonly<Record<Alert['severity'], Style | undefined>> = {
@@ -45,9 +45,9 @@ export function alertsTable(alerts: readonly Alert[], canvas: Canvas): string[] 
     String(alert.id),
     { text: alert.severity, style: alert.status === 'resolved' ? undefined : ALERT_STYLE[alert.severity] },
     { text: stateOf(alert), style: alert.status === 'resolved' ? 'green' : undefined },
-    spell(alert.started.agoMs),
-    brief(alert.name, 40),
-    alert.summary === alert.name ? '' : brief(alert.summary, MAX_SUMMARY),
+    durationText(alert.started.agoMs),
+    truncateLine(alert.name, 40),
+    alert.summary === alert.name ? '' : truncateLine(alert.summary, MAX_SUMMARY),
     alertRemarks(alert),
   ])
   return table(COLUMNS, rows, canvas)
@@ -63,11 +63,11 @@ export function renderAlert(report: AlertReport, canvas: Canvas): string {
   const inside = { ...canvas, columns: canvas.columns === 0 ? 0 : canvas.columns - 2 }
   const others = otherAnnotations(alert)
   const sections = [
-    head(report, canvas),
-    titled('Labels', pairs(Object.entries(alert.labels)), canvas),
-    titled('Annotations', pairs(others), canvas),
-    titled('Further fields', extra === undefined ? [] : [tame(JSON.stringify(extra))], canvas),
-    titled('Timeline', storyOf(timeline, canvas), canvas),
+    headerLines(report, canvas),
+    titled('Labels', keyValueLines(Object.entries(alert.labels)), canvas),
+    titled('Annotations', keyValueLines(others), canvas),
+    titled('Further fields', extra === undefined ? [] : [sanitizeLine(JSON.stringify(extra))], canvas),
+    titled('Timeline', timelineLines(timeline, canvas), canvas),
     titled('Messages', deliveries.length === 0 ? [] : messagesTable(deliveries, inside), canvas),
   ]
   return sections
@@ -76,31 +76,33 @@ export function renderAlert(report: AlertReport, canvas: Canvas): string {
     .join('\n\n')
 }
 
-function head(report: AlertReport, { paint, columns }: Canvas): string[] {
+function headerLines(report: AlertReport, { paint, columns }: Canvas): string[] {
   const { alert } = report
   const { id, name, summary, link } = alert
   const title = summary === name ? name : `${name}: ${summary}`
   const said = [...alertSentences(report), link === undefined ? '' : `Source: ${link}`]
   return [
-    paint('bold', wrap(`${id}  ${tame(title)}`, columns, '  ')),
+    paint('bold', wrap(`${id}  ${sanitizeLine(title)}`, columns, '  ')),
     wrap(
       `  ${paint(alert.status === 'resolved' ? 'green' : ALERT_STYLE[alert.severity], stateSentence(alert))}`,
       columns,
       '  ',
     ),
-    ...said.filter((text) => text !== '').map((text) => `  ${wrap(tame(text), columns === 0 ? 0 : columns - 2, '  ')}`),
+    ...said
+      .filter((text) => text !== '')
+      .map((text) => `  ${wrap(sanitizeLine(text), columns === 0 ? 0 : columns - 2, '  ')}`),
   ]
 }
 
-function storyOf(timeline: AlertReport['timeline'], { paint }: Canvas): string[] {
+function timelineLines(timeline: AlertReport['timeline'], { paint }: Canvas): string[] {
   return timeline.map(({ at, kind, sentence }) =>
-    [paint('dim', localTime(at)), paint('dim', kind.padEnd(12)), tame(sentence)].join('  '),
+    [paint('dim', localTime(at)), paint('dim', kind.padEnd(12)), sanitizeLine(sentence)].join('  '),
   )
 }
 
-function pairs(entries: readonly (readonly [string, string])[]): string[] {
-  const width = Math.min(24, Math.max(0, ...entries.map(([name]) => tame(name).length)))
-  return entries.map(([name, value]) => `${tame(name).padEnd(width)}  ${tame(value)}`)
+function keyValueLines(entries: readonly (readonly [string, string])[]): string[] {
+  const width = Math.min(24, Math.max(0, ...entries.map(([name]) => sanitizeLine(name).length)))
+  return entries.map(([name, value]) => `${sanitizeLine(name).padEnd(width)}  ${sanitizeLine(value)}`)
 }
 
 function titled(title: string, lines: readonly string[], { paint, columns }: Canvas): string[] {
@@ -133,7 +135,7 @@ export function messagesTable(deliveries: readonly Delivery[], canvas: Canvas): 
     delivery.receiver,
     String(delivery.step + 1),
     { text: delivery.state, style: STATE_STYLE[delivery.state] },
-    spell(delivery.created.agoMs),
+    durationText(delivery.created.agoMs),
     String(delivery.attempts),
     deliveryRemarks(delivery),
   ])
@@ -156,7 +158,7 @@ export function deadLettersTable(deliveries: readonly Delivery[], canvas: Canvas
     delivery.channel,
     delivery.receiver,
     { text: delivery.severity, style: ALERT_STYLE[delivery.severity] },
-    spell(delivery.created.agoMs),
+    durationText(delivery.created.agoMs),
     String(delivery.attempts),
     reasonOf(delivery) || 'it expired',
   ])
@@ -176,10 +178,10 @@ export function silencesTable(silences: readonly Silence[], canvas: Canvas): str
   ]
   const rows = silences.map(({ id, matchers, ends, by, comment }): Cell[] => [
     String(id),
-    brief(matchers.join(', '), MAX_MATCHERS),
-    until(ends.inMs),
+    truncateLine(matchers.join(', '), MAX_MATCHERS),
+    formatTimeUntil(ends.inMs),
     by,
-    brief(comment, MAX_MATCHERS),
+    truncateLine(comment, MAX_MATCHERS),
   ])
   return table(columns, rows, canvas)
 }
@@ -188,7 +190,7 @@ const PROOFS = { accepted: 'accepted', 'read-back': 'read back', returned: 'came
 const MAX_SENTENCE = 120
 
 /** Renders the result of a drill or test for each channel, with its latency and proof of delivery. */
-export function legsTable(legs: readonly DrillLeg[], canvas: Canvas): string[] {
+export function drillResultsTable(legs: readonly DrillLeg[], canvas: Canvas): string[] {
   const columns = [
     { title: 'CHANNEL' },
     { title: 'RESULT' },
@@ -201,7 +203,7 @@ export function legsTable(legs: readonly DrillLeg[], canvas: Canvas): string[] {
     { text: ok ? 'ok' : 'FAILED', style: ok ? 'green' : 'red' },
     latencyMs === undefined ? '' : latency(latencyMs),
     proof === undefined ? '' : PROOFS[proof],
-    brief(sentence, MAX_SENTENCE),
+    truncateLine(sentence, MAX_SENTENCE),
   ])
   return table(columns, rows, canvas)
 }

@@ -2,7 +2,7 @@ import type { AuditFinding } from '../../api/audit.ts'
 import { findingCounts, findingGroups, placeOf } from '../../api/words/audit.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { type Style, tame } from '../text/paint.ts'
+import { type Style, sanitizeLine } from '../text/paint.ts'
 
 const STYLES: Readonly<Record<AuditFinding['severity'], Style>> = { critical: 'red', warning: 'yellow', info: 'cyan' }
 
@@ -29,15 +29,19 @@ function groupLines(those: readonly AuditFinding[], { paint, columns }: Canvas, 
   const { severity, code, why } = found
   const titles = those.map((finding) => {
     const place = placeOf(finding)
-    const where = place === '' ? '' : `${tame(place)} `
-    return wrap(`${paint(STYLES[severity], severity)} ${where}${code}: ${tame(finding.sentence)}`, columns, '  ')
+    const where = place === '' ? '' : `${sanitizeLine(place)} `
+    return wrap(
+      `${paint(STYLES[severity], severity)} ${where}${code}: ${sanitizeLine(finding.sentence)}`,
+      columns,
+      '  ',
+    )
   })
   if (severity === 'info' && !all) return titles
   // Remedies can differ within a group because they may name the node.
   const remedies = new Set(those.map(({ remedy }) => remedy))
   return [
     ...titles,
-    wrap(`  Why: ${tame(why)}`, columns, '       '),
-    ...[...remedies].map((remedy) => wrap(`  Do:  ${tame(remedy)}`, columns, '       ')),
+    wrap(`  Why: ${sanitizeLine(why)}`, columns, '       '),
+    ...[...remedies].map((remedy) => wrap(`  Do:  ${sanitizeLine(remedy)}`, columns, '       ')),
   ]
 }

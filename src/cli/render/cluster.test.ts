@@ -3,7 +3,7 @@ import { NOON } from '../../../test/faces/clock.ts'
 import { cutOffViews, healthyViews, nodeDownViews } from '../../../test/faces/cluster-situation.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
 import { cluster as clusterSchema, guests as guestsSchema } from '../../api/cluster.ts'
-import { quorumWords } from '../../api/words/cluster.ts'
+import { describeQuorum } from '../../api/words/cluster.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import type { ClusterViews, GuestRow, NodeView } from '../../core/cluster/types.ts'
 import { clusterOf, guestsBriefOf, guestsOf } from '../../http/views/cluster.ts'
@@ -70,7 +70,7 @@ describe('rendering of a cluster', () => {
       ...{ quorate: true, votesPresent: 2, votesNeeded: 2, votesExpected: 3, survivesFailures: 0 },
       ...{ qdevice: 'none' as const, qdeviceVotes: 0 },
     }
-    expect(quorumWords(quorum, paint)).toBe('2 of 3 votes, 2 needed; CANNOT survive another failure')
+    expect(describeQuorum(quorum, paint)).toBe('2 of 3 votes, 2 needed; CANNOT survive another failure')
   })
 
   it('escape sequences from a node are neutralized', () => {

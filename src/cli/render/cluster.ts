@@ -1,18 +1,25 @@
-import type { Cluster, ClusterNode, ClusterStorage, Unread } from '../../api/cluster.ts'
-import { cephWords, guestsLine, haWords, isUnused, qdeviceWords, standingWords } from '../../api/words/cluster.ts'
-import { count, percent, share, spell } from '../../api/words/format.ts'
+import type { Cluster, ClusterNode, ClusterReadFailure, ClusterStorage } from '../../api/cluster.ts'
+import {
+  describeCeph,
+  describeClusterState,
+  describeHa,
+  guestsLine,
+  isHaUnused,
+  qdeviceWords,
+} from '../../api/words/cluster.ts'
+import { count, durationText, formatUsage, percent } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { type Paint, type Style, tame } from '../text/paint.ts'
+import { type Paint, type Style, sanitizeLine } from '../text/paint.ts'
 import { type Cell, table } from '../text/table.ts'
 
 /** Renders an overview of one cluster, with its problems first. */
 export function renderCluster(cluster: Cluster, canvas: Canvas): string {
   const { paint } = canvas
   const sections: (readonly string[])[] = [
-    [...troubles(cluster, canvas), headline(cluster, canvas), ...facts(cluster, canvas)],
+    [...problemLines(cluster, canvas), headline(cluster, canvas), ...summaryLines(cluster, canvas)],
     nodeTable(cluster, canvas),
-    titled('Not read', notRead(cluster.notRead, canvas), paint),
+    titled('Not read', readErrorLines(cluster.notRead, canvas), paint),
     titled('Storage', storageTable(cluster, canvas), paint),
     titled('Replication', replicationTable(cluster, canvas), paint),
     titled('Running tasks', taskTable(cluster, canvas), paint),
@@ -23,27 +30,31 @@ export function renderCluster(cluster: Cluster, canvas: Canvas): string {
     .join('\n\n')
 }
 
-function troubles({ troubles: all = [] }: Cluster, { paint, columns }: Canvas): string[] {
+function problemLines({ troubles: all = [] }: Cluster, { paint, columns }: Canvas): string[] {
   return all.map(({ severity, sentence }) =>
-    paint(severity === 'critical' ? 'red' : 'yellow', wrap(tame(sentence), columns, '  ')),
+    paint(severity === 'critical' ? 'red' : 'yellow', wrap(sanitizeLine(sentence), columns, '  ')),
   )
 }
 
 function headline(cluster: Cluster, { paint, columns }: Canvas): string {
   const { name, nodes } = cluster
-  if (nodes.length === 0) return paint('bold', tame(`Cluster ${name}`))
-  return wrap(`${paint('bold', tame(`Cluster ${name}`))} ${standingWords(cluster, paint)}`, columns, '  ')
+  if (nodes.length === 0) return paint('bold', sanitizeLine(`Cluster ${name}`))
+  return wrap(
+    `${paint('bold', sanitizeLine(`Cluster ${name}`))} ${describeClusterState(cluster, paint)}`,
+    columns,
+    '  ',
+  )
 }
 
-function facts({ quorum, ha, ceph, guests, troubles: listed }: Cluster, { paint, columns }: Canvas): string[] {
+function summaryLines({ quorum, ha, ceph, guests, troubles: listed }: Cluster, { paint, columns }: Canvas): string[] {
   const isOdd = quorum !== undefined && quorum.qdevice !== 'none' && quorum.qdevice !== 'connected'
   const lines: (readonly [string, string])[] = [
     ...(isOdd ? [['QDevice', qdeviceWords(quorum, paint)] as const] : []),
     ...(guests.total + guests.templates === 0 ? [] : [['Guests', guestsLine(guests, paint)] as const]),
-    ...(ha === undefined || isUnused(ha) ? [] : [['HA', haWords(ha, listed !== undefined, paint)] as const]),
+    ...(ha === undefined || isHaUnused(ha) ? [] : [['HA', describeHa(ha, listed !== undefined, paint)] as const]),
     ...(ceph === undefined || (ceph.health !== 'HEALTH_OK' && listed !== undefined)
       ? []
-      : [['Ceph', cephWords(ceph, paint)] as const]),
+      : [['Ceph', describeCeph(ceph, paint)] as const]),
   ]
   const width = Math.max(0, ...lines.map(([title]) => title.length))
   const indent = ' '.repeat(width + 4)
@@ -57,7 +68,7 @@ const MAX_SECTIONS = 4
  * Lists the data that could not be read, one line per node and error. Features that a node lacks, such as Ceph, are
  * left out.
  */
-function notRead(all: readonly Unread[], { paint, columns }: Canvas): string[] {
+function readErrorLines(all: readonly ClusterReadFailure[], { paint, columns }: Canvas): string[] {
   const missed = all.filter(({ code }) => code !== 'not-supported')
   const grouped = Map.groupBy(missed, ({ node, code }) => `${node}\n${code}`)
   return [...grouped.values()].map((those) => {
@@ -66,8 +77,8 @@ function notRead(all: readonly Unread[], { paint, columns }: Canvas): string[] {
     const isMost = sections.length > MAX_SECTIONS
     const parts = sections.length === 0 ? '' : ` (${isMost ? `${sections.length} parts` : sections.join(', ')})`
     const ages = those.flatMap(({ lastReadAgeMs }) => lastReadAgeMs ?? [])
-    const last = ages.length === 0 ? 'never read' : `last read ${spell(Math.max(...ages))} ago`
-    const text = `${tame(node)}${parts}: ${paint('yellow', code)}, ${last}: ${tame(sentence)}`
+    const last = ages.length === 0 ? 'never read' : `last read ${durationText(Math.max(...ages))} ago`
+    const text = `${sanitizeLine(node)}${parts}: ${paint('yellow', code)}, ${last}: ${sanitizeLine(sentence)}`
     return `  ${wrap(text, columns === 0 ? 0 : columns - 2, '    ')}`
   })
 }
@@ -103,11 +114,11 @@ function row(node: ClusterNode): Cell[] {
     stateOf(node),
     seenBy(node),
     viewOf(node),
-    node.uptimeS === undefined ? '' : spell(node.uptimeS * 1000),
+    node.uptimeS === undefined ? '' : durationText(node.uptimeS * 1000),
     node.version ?? '',
     node.cpuRatio === undefined ? '' : percent(node.cpuRatio),
-    used(node.memoryBytes, node.memoryMaxBytes),
-    used(node.rootUsedBytes, node.rootTotalBytes),
+    usageCell(node.memoryBytes, node.memoryMaxBytes),
+    usageCell(node.rootUsedBytes, node.rootTotalBytes),
     lrmOf(node),
     { text: remarks(node).join('; '), style: 'yellow' },
   ]
@@ -138,14 +149,14 @@ const VIEW_STYLE: Readonly<Record<ClusterNode['standing'], Style | undefined>> =
 
 function viewOf({ standing, viewAgeMs }: ClusterNode): Cell {
   if (standing === 'fresh') return ''
-  const age = viewAgeMs === undefined ? '' : spell(viewAgeMs)
+  const age = viewAgeMs === undefined ? '' : durationText(viewAgeMs)
   const text = standing === 'silent' ? 'never read' : standing === 'no-quorum' ? 'no quorum' : `stale ${age}`
   return { text, style: VIEW_STYLE[standing] }
 }
 
-function used(part: number | undefined, whole: number | undefined): Cell {
+function usageCell(part: number | undefined, whole: number | undefined): Cell {
   if (part === undefined || whole === undefined || whole === 0) return ''
-  return { text: share(part, whole), style: part / whole > 0.9 ? 'red' : undefined }
+  return { text: formatUsage(part, whole), style: part / whole > 0.9 ? 'red' : undefined }
 }
 
 function lrmOf({ lrm }: ClusterNode): Cell {
@@ -198,7 +209,7 @@ function storageRow(those: readonly ClusterStorage[]): Cell[] {
     those.length === 1 ? known.node : 'shared',
     known.type,
     storageState(those),
-    totalBytes === 0 ? '' : share(usedBytes, totalBytes),
+    totalBytes === 0 ? '' : formatUsage(usedBytes, totalBytes),
     totalBytes === 0 ? '' : { text: `${Math.floor(ratio * 100)} %`, style: ratio > 0.9 ? 'red' : undefined },
   ]
 }
@@ -224,7 +235,7 @@ function replicationTable({ replication }: Cluster, canvas: Canvas): string[] {
     id,
     source,
     target,
-    lastSync === undefined ? { text: 'never', style: 'yellow' } : `${spell(lastSync.agoMs)} ago`,
+    lastSync === undefined ? { text: 'never', style: 'yellow' } : `${durationText(lastSync.agoMs)} ago`,
     idle !== undefined
       ? idle
       : failures === 0
@@ -246,6 +257,6 @@ function taskTable({ tasks }: Cluster, canvas: Canvas): string[] {
     { title: 'BY', spare: 1 },
     { title: 'FOR', right: true },
   ]
-  const rows = tasks.map(({ node, type, id, user, started }) => [node, type, id, user, spell(started.agoMs)])
+  const rows = tasks.map(({ node, type, id, user, started }) => [node, type, id, user, durationText(started.agoMs)])
   return table(columns, rows, canvas)
 }

@@ -2,10 +2,10 @@ import type { Event } from '../../api/events.ts'
 import { clockTime, localTime } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { SEVERITY_STYLE, tame } from '../text/paint.ts'
+import { SEVERITY_STYLE, sanitizeLine } from '../text/paint.ts'
 
 /** A narrower terminal has too little room for the message next to the other columns. */
-const MIN_WIDE = 110
+const MIN_WIDE_LAYOUT_COLUMNS = 110
 
 /**
  * Formats an event as `2025-03-01 12:00:00 critical host-down MESSAGE`, or on a narrow terminal as `03-01 12:00
@@ -15,14 +15,14 @@ export function eventLine(event: Event, { paint, columns }: Canvas, form: 'dated
   const { at, severity, code, sentence } = event
   const style = SEVERITY_STYLE[severity]
   const time = form === 'dated' ? localTime(at) : clockTime(at)
-  if (columns === 0 || columns >= MIN_WIDE) {
+  if (columns === 0 || columns >= MIN_WIDE_LAYOUT_COLUMNS) {
     const before = [time, severity.padEnd(8), code.padEnd(20)]
     const painted = [paint('dim', time), paint(style, severity.padEnd(8)), paint('dim', code.padEnd(20))]
     const indent = ' '.repeat(before.join('  ').length + 2)
-    return wrap([...painted, tame(sentence)].join('  '), columns, indent)
+    return wrap([...painted, sanitizeLine(sentence)].join('  '), columns, indent)
   }
   const short = form === 'dated' ? time.slice(5, 16) : time
   const grave = severity === 'warning' || severity === 'critical' ? `${paint(style, `${severity}:`)} ` : ''
-  const text = `${paint('dim', short)}  ${grave}${tame(sentence)} ${paint('dim', `(${code})`)}`
+  const text = `${paint('dim', short)}  ${grave}${sanitizeLine(sentence)} ${paint('dim', `(${code})`)}`
   return wrap(text, columns, ' '.repeat(short.length + 2))
 }

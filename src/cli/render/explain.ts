@@ -1,6 +1,6 @@
 import type { HostReport } from '../../api/status.ts'
 import { failedRounds, holdingGuards, isHealthy, PROBE_RESULTS, powerSentences } from '../../api/words/explain.ts'
-import { spell, withDue } from '../../api/words/format.ts'
+import { appendDeadline, durationText } from '../../api/words/format.ts'
 import { requestLines } from '../../api/words/power.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
@@ -40,9 +40,9 @@ export function renderExplanation(report: HostReport, canvas: Canvas, allGuards 
 }
 
 function heading({ host }: HostReport, { paint, columns }: Canvas): string {
-  const since = host.since === undefined ? '' : ` for ${spell(host.since.agoMs)}`
+  const since = host.since === undefined ? '' : ` for ${durationText(host.since.agoMs)}`
   const verdict = paint(VERDICT_STYLE[host.verdict], host.verdict)
-  const next = host.next === undefined ? 'Nothing is known yet.' : withDue(host.next.sentence, host.next.due)
+  const next = host.next === undefined ? 'Nothing is known yet.' : appendDeadline(host.next.sentence, host.next.due)
   return [
     wrap(
       `${paint('bold', host.name)} ${since === '' ? 'is' : 'has been'} ${verdict}${since} (${host.address}, cluster ${host.cluster}).`,
@@ -65,7 +65,7 @@ function evidence({ host }: HostReport, canvas: Canvas): string[] {
     name,
     says === undefined ? 'not run yet' : { text: PROBE_RESULTS[says], style: RESULT_STYLE[says] },
     proves,
-    asked === undefined ? '' : `${spell(asked.agoMs)} ago`,
+    asked === undefined ? '' : `${durationText(asked.agoMs)} ago`,
     detail ?? '',
   ])
   return [...table(columns, rows, canvas), ...failedRounds(host).map((text) => wrap(text, canvas.columns, '  '))]

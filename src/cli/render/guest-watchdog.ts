@@ -1,10 +1,10 @@
-import type { GuestWatchdogAnswer } from '../../api/guest-watchdog.ts'
+import type { GuestWatchdogResponse } from '../../api/guest-watchdog.ts'
 import { setupLines } from '../../core/guests/setup.ts'
 import { wrap } from '../../core/layout.ts'
 import { list } from '../../core/phrase.ts'
 import type { GuestSystem } from '../../core/state/features/guests.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { tame } from '../text/paint.ts'
+import { sanitizeLine } from '../text/paint.ts'
 
 const HEADLINES = {
   fed: ['green', 'its watchdog is fed'],
@@ -16,7 +16,7 @@ const HEADLINES = {
   none: ['yellow', 'no watchdog'],
 } as const
 
-export function renderGuestWatchdog(status: GuestWatchdogAnswer, { paint, columns }: Canvas): string {
+export function renderGuestWatchdog(status: GuestWatchdogResponse, { paint, columns }: Canvas): string {
   const { name, guest, node, verdict, sentence, pending, resets } = status
   const [colour, headline] = HEADLINES[verdict]
   const rows = Object.entries({
@@ -27,16 +27,18 @@ export function renderGuestWatchdog(status: GuestWatchdogAnswer, { paint, column
     resets: `${resets.watchdog} by its watchdog, ${resets.probable} probable, ${resets.recovery} by recovery`,
   })
   const lines = rows.flatMap(([label, text]) =>
-    text === undefined ? [] : [wrap(`  ${label.padEnd(9)}${tame(text)}`, columns, ' '.repeat(11))],
+    text === undefined ? [] : [wrap(`  ${label.padEnd(9)}${sanitizeLine(text)}`, columns, ' '.repeat(11))],
   )
-  return [`${paint('bold', tame(`${name} (${guest}) on ${node}`))}: ${paint(colour, headline)}`, ...lines].join('\n')
+  return [`${paint('bold', sanitizeLine(`${name} (${guest}) on ${node}`))}: ${paint(colour, headline)}`, ...lines].join(
+    '\n',
+  )
 }
 
-function deviceText(device: GuestWatchdogAnswer['device']): string {
+function deviceText(device: GuestWatchdogResponse['device']): string {
   return device === undefined ? 'none' : `${device.model}, action ${device.action}`
 }
 
-function insideText({ inside, trouble, sentence }: GuestWatchdogAnswer): string | undefined {
+function insideText({ inside, trouble, sentence }: GuestWatchdogResponse): string | undefined {
   if (inside === undefined) return trouble === undefined || sentence.includes(trouble) ? undefined : trouble
   const blacklisted = inside.blacklists.length === 0 ? 'not blacklisted' : `blacklisted in ${list(inside.blacklists)}`
   return `kernel ${inside.kernel}, module i6300esb ${inside.module}, ${blacklisted}`
@@ -46,8 +48,8 @@ function insideText({ inside, trouble, sentence }: GuestWatchdogAnswer): string 
  * Renders the remaining setup steps, ending with a newline. The result is empty if there are none, unless `--os` was
  * given.
  */
-export function renderSetup({ verdict, system, guest, inside }: GuestWatchdogAnswer, asked?: GuestSystem): string {
-  const enable = `proxmox-watchdog guests watchdog enable ${tame(guest)}`
+export function renderSetup({ verdict, system, guest, inside }: GuestWatchdogResponse, asked?: GuestSystem): string {
+  const enable = `proxmox-watchdog guests watchdog enable ${sanitizeLine(guest)}`
   if (asked === undefined && verdict === 'none') return `\nTo add one: ${enable}\n`
   if (asked === undefined && (verdict === 'fed' || verdict === 'paused')) return ''
   const chosen = asked ?? system

@@ -1,9 +1,9 @@
 import type { Guest, Guests, GuestsBrief } from '../../api/cluster.ts'
 import { guestsLine } from '../../api/words/cluster.ts'
-import { percent, share, spell } from '../../api/words/format.ts'
+import { durationText, formatUsage, percent } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { tame } from '../text/paint.ts'
+import { sanitizeLine } from '../text/paint.ts'
 import { type Cell, table } from '../text/table.ts'
 
 const COLUMNS = [
@@ -36,9 +36,9 @@ function row(guest: Guest): Cell[] {
     guest.name,
     guest.node,
     stateOf(guest),
-    running === true ? spell(guest.uptimeS * 1000) : '',
+    running === true ? durationText(guest.uptimeS * 1000) : '',
     running === true ? percent(guest.cpuRatio) : '',
-    running === true && guest.memoryMaxBytes > 0 ? share(guest.memoryBytes, guest.memoryMaxBytes) : '',
+    running === true && guest.memoryMaxBytes > 0 ? formatUsage(guest.memoryBytes, guest.memoryMaxBytes) : '',
     haOf(guest),
     guest.tags.join(' '),
     { text: remarks(guest).join('; '), style: 'yellow' },
@@ -83,9 +83,9 @@ export function renderGuests(
         ]),
     ...(brief === undefined
       ? clusters.length > 1
-        ? [paint('bold', tame(`Cluster ${cluster}`))]
+        ? [paint('bold', sanitizeLine(`Cluster ${cluster}`))]
         : []
-      : [wrap(`${paint('bold', tame(`Cluster ${cluster}`))}: ${guestsLine(brief, paint)}`, columns, '  '), '']),
+      : [wrap(`${paint('bold', sanitizeLine(`Cluster ${cluster}`))}: ${guestsLine(brief, paint)}`, columns, '  '), '']),
     ...(guests.length === 0 ? ['No guest matches.'] : guestsTable(guests, canvas)),
   ])
   return parts.map((lines) => lines.join('\n')).join('\n\n')

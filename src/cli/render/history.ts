@@ -1,10 +1,10 @@
 import type { History, HistoryLine } from '../../api/cluster.ts'
-import { bytes, clockTime, localTime, percent, spell } from '../../api/words/format.ts'
+import { bytes, clockTime, durationText, localTime, percent } from '../../api/words/format.ts'
 import { chartRows, columnsOf, niceTop } from '../../core/history/chart.ts'
 import { sampleAt } from '../../core/history/lines.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { tame } from '../text/paint.ts'
+import { sanitizeLine } from '../text/paint.ts'
 
 export type HistoryCanvas = Canvas & {
   /** Draws the chart in ASCII instead of block characters. */
@@ -29,23 +29,26 @@ export function renderHistory(history: History, canvas: HistoryCanvas): string {
   const { paint } = canvas
   const columns = canvas.columns === 0 ? WIDTH : canvas.columns
   const weighted = history.target === 'cluster' && ['cpu', 'load'].includes(history.metric) ? ', weighted by cores' : ''
-  const heading = `${TITLES[history.metric]} of ${tame(history.title)}${weighted}`
+  const heading = `${TITLES[history.metric]} of ${sanitizeLine(history.title)}${weighted}`
   const charts = history.lines.map((line) => [
     ...(history.lines.length > 1 ? [paint('bold', line.name)] : []),
     ...drawLine(history, line, { ...canvas, columns }),
-    wrap(numbers(history, line, canvas), columns, '  '),
+    wrap(statisticsLine(history, line, canvas), columns, '  '),
   ])
   return [
-    [paint('bold', heading), ...wrap(`${spanWords(history)}; ${resolutionWords(history)}`, columns, '  ').split('\n')],
+    [
+      paint('bold', heading),
+      ...wrap(`${describeRange(history)}; ${describeResolution(history)}`, columns, '  ').split('\n'),
+    ],
     ...charts,
-    remarks(history).map((text) => paint('yellow', wrap(`! ${tame(text)}`, columns, '  '))),
+    remarks(history).map((text) => paint('yellow', wrap(`! ${sanitizeLine(text)}`, columns, '  '))),
   ]
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.join('\n'))
     .join('\n\n')
 }
 
-function spanWords({ from, to }: History): string {
+function describeRange({ from, to }: History): string {
   const [begin, end] = [shortTime(from), shortTime(to)]
   return `${begin} to ${end.slice(0, 10) === begin.slice(0, 10) ? end.slice(11) : end}`
 }
@@ -55,24 +58,24 @@ export function shortTime(iso: string): string {
   return localTime(iso).slice(0, -3)
 }
 
-function resolutionWords({ resolutionS, cf, timeframe }: History): string {
+function describeResolution({ resolutionS, cf, timeframe }: History): string {
   if (resolutionS === null) return 'fewer than two data points'
   const what = cf === 'MAX' ? 'the highest value' : 'the average'
-  return `each point is ${what} of ${spell(resolutionS * 1000)} (Proxmox timeframe: ${timeframe})`
+  return `each point is ${what} of ${durationText(resolutionS * 1000)} (Proxmox timeframe: ${timeframe})`
 }
 
-function numbers(history: History, line: HistoryLine, { atMs, paint }: HistoryCanvas): string {
+function statisticsLine(history: History, line: HistoryLine, { atMs, paint }: HistoryCanvas): string {
   const { unit, min, avg, max } = line
   if (min === undefined || avg === undefined || max === undefined) return paint('yellow', 'Nothing was recorded.')
-  const all = `min ${amount(unit, min)}, avg ${amount(unit, avg)}, max ${amount(unit, max)}`
+  const all = `min ${formatValue(unit, min)}, avg ${formatValue(unit, avg)}, max ${formatValue(unit, max)}`
   if (atMs === undefined) return all
   const samples = line.points.map(({ timeS, value }) => (value === null ? { timeS } : { timeS, value }))
   const then = sampleAt(samples, atMs / 1000, history.resolutionS ?? 0)?.value
-  const words = then === undefined ? 'nothing was recorded' : paint('bold', amount(unit, then))
+  const words = then === undefined ? 'nothing was recorded' : paint('bold', formatValue(unit, then))
   return `at ${shortTime(new Date(atMs).toISOString())}: ${words}; ${all}`
 }
 
-export function amount(unit: HistoryLine['unit'], value: number): string {
+export function formatValue(unit: HistoryLine['unit'], value: number): string {
   if (unit === 'ratio') return percent(value)
   return unit === 'load' ? value.toFixed(2) : `${bytes(value)}/s`
 }

@@ -1,7 +1,7 @@
 import { type CheckedImage, hasUpdate, type ImageReport, newerTagsOf } from '../../core/images/types.ts'
 import { count } from '../../core/phrase.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { type Style, tame } from '../text/paint.ts'
+import { type Style, sanitizeLine } from '../text/paint.ts'
 
 const INDENT = ' '.repeat('cannot tell  '.length)
 
@@ -10,8 +10,8 @@ const INDENT = ' '.repeat('cannot tell  '.length)
  */
 export function renderImages({ images, skipped, unread }: ImageReport, isAll: boolean, { paint }: Canvas): string {
   const entry = (label: string, style: Style, what: string, details: readonly (string | undefined)[]) => [
-    `${paint(style, label.padEnd(INDENT.length))}${tame(what)}`,
-    ...details.flatMap((detail) => (detail === undefined ? [] : [`${INDENT}${tame(detail)}`])),
+    `${paint(style, label.padEnd(INDENT.length))}${sanitizeLine(what)}`,
+    ...details.flatMap((detail) => (detail === undefined ? [] : [`${INDENT}${sanitizeLine(detail)}`])),
   ]
   const listed = (label: string, style: Style, some: readonly CheckedImage[]) =>
     some.flatMap((each) =>

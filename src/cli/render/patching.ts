@@ -1,8 +1,8 @@
-import type { PatchRunAnswer } from '../../api/patching.ts'
-import { localTime, spell } from '../../api/words/format.ts'
+import type { PatchRunResponse } from '../../api/patching.ts'
+import { durationText, localTime } from '../../api/words/format.ts'
 import { patchDetailOf, patchStateOf } from '../../api/words/patching.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { tame } from '../text/paint.ts'
+import { sanitizeLine } from '../text/paint.ts'
 import { table } from '../text/table.ts'
 
 const NONE = 'No guests have been patched yet: see docs/automated-patching-guide.md.'
@@ -19,10 +19,10 @@ const STYLES = {
   unknown: 'red',
 } as const
 
-export function renderPatchRun(run: PatchRunAnswer | undefined, canvas: Canvas): string {
+export function renderPatchRun(run: PatchRunResponse | undefined, canvas: Canvas): string {
   if (run === undefined) return NONE
   const { id, playbook, started, sentence, guests } = run
-  const title = `Run ${id}${playbook === undefined ? '' : ` of ${playbook}`}, started ${spell(started.agoMs)} ago`
+  const title = `Run ${id}${playbook === undefined ? '' : ` of ${playbook}`}, started ${durationText(started.agoMs)} ago`
   const rows = guests.map((guest) => [
     guest.name,
     { text: patchStateOf(guest, run), style: STYLES[guest.state] },
@@ -30,13 +30,13 @@ export function renderPatchRun(run: PatchRunAnswer | undefined, canvas: Canvas):
   ])
   const columns = [{ title: 'GUEST' }, { title: 'STATE' }, { title: 'DETAILS', prose: true }] as const
   return [
-    canvas.paint('bold', tame(title)),
-    tame(sentence),
+    canvas.paint('bold', sanitizeLine(title)),
+    sanitizeLine(sentence),
     ...(rows.length === 0 ? [] : ['', ...table(columns, rows, canvas)]),
   ].join('\n')
 }
 
-export function renderPatchRuns(runs: readonly PatchRunAnswer[], canvas: Canvas): string {
+export function renderPatchRuns(runs: readonly PatchRunResponse[], canvas: Canvas): string {
   if (runs.length === 0) return NONE
   const rows = runs.map(({ started, state, sentence }) => [
     localTime(started.at),

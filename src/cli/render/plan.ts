@@ -2,7 +2,7 @@ import { localTime } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { HostPlan, Plan } from '../../core/plan/plan.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { tame, VERDICT_STYLE } from '../text/paint.ts'
+import { sanitizeLine, VERDICT_STYLE } from '../text/paint.ts'
 
 /** Reports whether a host is up and has no action pending. */
 const isHealthy = ({ verdict, next }: HostPlan) => verdict === 'up' && next.sentence.startsWith('Nothing:')
@@ -39,5 +39,5 @@ function indented(label: string, text: string, canvas: Canvas): string {
 /** Renders a labelled line. `plain` is the padded label, and `painted` is the coloured label without padding. */
 function labelled(painted: string, plain: string, text: string, { columns }: Canvas): string {
   const space = ' '.repeat(plain.length - plain.trimEnd().length)
-  return wrap(painted + space + tame(text), columns, ' '.repeat(plain.length))
+  return wrap(painted + space + sanitizeLine(text), columns, ' '.repeat(plain.length))
 }

@@ -1,9 +1,9 @@
 import type { Device, Operation, Outlet } from '../../api/power.ts'
-import { spell, until } from '../../api/words/format.ts'
+import { durationText, formatTimeUntil } from '../../api/words/format.ts'
 import { deviceState, operationTitle, outletName, outletRemarks, watts } from '../../api/words/power.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { type Paint, type Style, tame } from '../text/paint.ts'
+import { type Paint, type Style, sanitizeLine } from '../text/paint.ts'
 import { type Cell, table } from '../text/table.ts'
 
 export function outletsTable(outlets: readonly Outlet[], canvas: Canvas): string[] {
@@ -26,7 +26,7 @@ export function outletsTable(outlets: readonly Outlet[], canvas: Canvas): string
     { text: outlet.state, style: stateStyle(outlet.state) },
     { text: watts(outlet.watts), style: outlet.overLimit ? 'red' : undefined },
     outlet.maxWatts === undefined ? '' : `${outlet.maxWatts} W`,
-    outlet.read === undefined ? 'never' : `${spell(outlet.read.agoMs)} ago`,
+    outlet.read === undefined ? 'never' : `${durationText(outlet.read.agoMs)} ago`,
     outletRemarks(outlet),
   ])
   return table(columns, rows, canvas)
@@ -65,7 +65,7 @@ const STAGE_NAMES = { checking: 'checking', 'all-off': 'turning off', holding: '
 
 /** Renders a power operation with its stages, what it is waiting for, and the state of each outlet. */
 export function operationLines(operation: Operation, { paint, columns }: Canvas): string[] {
-  const lines = [paint('bold', tame(operationTitle(operation))), `  ${stages(operation, paint)}`]
+  const lines = [paint('bold', sanitizeLine(operationTitle(operation))), `  ${stages(operation, paint)}`]
   if (operation.aborted !== undefined) lines.push(paint('yellow', `  ended early: ${operation.aborted.sentence}`))
   for (const leg of operation.legs) {
     const parts = [
@@ -73,7 +73,9 @@ export function operationLines(operation: Operation, { paint, columns }: Canvas)
       leg.step,
       watts(leg.watts),
       leg.attempts > 1 ? `try ${leg.attempts}` : '',
-      leg.deviceTimer === undefined ? '' : `its own timer turns it on ${until(leg.deviceTimer.inMs)} at the latest`,
+      leg.deviceTimer === undefined
+        ? ''
+        : `its own timer turns it on ${formatTimeUntil(leg.deviceTimer.inMs)} at the latest`,
       leg.lastError === undefined ? '' : paint('red', leg.lastError.sentence),
     ]
     lines.push(`  ${parts.filter((part) => part !== '').join('  ')}`)
@@ -97,7 +99,7 @@ function stages(operation: Operation, paint: Paint): string {
 function detail(operation: Operation, paint: Paint): string {
   if (operation.barrier === 'stuck') return paint('red', ' failed, retrying')
   const overdue = operation.mustBeOnBy !== undefined && operation.mustBeOnBy.inMs < -1000
-  if (overdue) return paint('red', `, ${until(operation.mustBeOnBy?.inMs ?? 0)}`)
+  if (overdue) return paint('red', `, ${formatTimeUntil(operation.mustBeOnBy?.inMs ?? 0)}`)
   if (operation.barrier !== 'holding' || operation.holdEnds === undefined || operation.kind === 'off') return ''
-  return `, on ${until(operation.holdEnds.inMs)}`
+  return `, on ${formatTimeUntil(operation.holdEnds.inMs)}`
 }

@@ -3,7 +3,7 @@ import type { EndpointCheck } from '../../app/proxmox/check-endpoint.ts'
 import { FEATURES } from '../../core/audit/access/features.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { tame } from '../text/paint.ts'
+import { sanitizeLine } from '../text/paint.ts'
 
 /**
  * Renders the check of one cluster: its endpoints, the missing privileges of each feature, and the command that fixes
@@ -12,14 +12,14 @@ import { tame } from '../text/paint.ts'
 export function renderProxmoxCheck(check: ClusterCheck, canvas: Canvas): string {
   const { paint, columns } = canvas
   const word = check.ok ? paint('green', 'ok') : paint('red', 'something is missing')
-  const lines = [`${paint('bold', `Cluster ${tame(check.cluster)}`)}: ${word}`]
+  const lines = [`${paint('bold', `Cluster ${sanitizeLine(check.cluster)}`)}: ${word}`]
   for (const endpoint of check.endpoints) lines.push(...endpointLines(endpoint, canvas))
   if (check.endpoints.length === 0) lines.push('  No endpoint is configured, so it cannot be checked.')
   if (check.features.length > 0) lines.push('', '  What its token may do:')
   for (const feature of check.features) lines.push(...featureLines(feature, canvas))
   if (check.mend.length > 0) {
     lines.push('', wrap('  To fix it, run the output of this command as root on a node of the cluster:', columns, '  '))
-    for (const command of check.mend) lines.push(`    ${tame(command)}`)
+    for (const command of check.mend) lines.push(`    ${sanitizeLine(command)}`)
   }
   return lines.join('\n')
 }
@@ -30,12 +30,12 @@ function endpointLines(endpoint: EndpointCheck, { paint, columns }: Canvas): str
   const facts = factsOf(endpoint)
   return [
     wrap(
-      `  ${tame(endpoint.endpoint)}: ${mark}${facts.length === 0 ? '' : `, ${facts.map(tame).join(', ')}`}`,
+      `  ${sanitizeLine(endpoint.endpoint)}: ${mark}${facts.length === 0 ? '' : `, ${facts.map(sanitizeLine).join(', ')}`}`,
       columns,
       '    ',
     ),
-    ...(endpoint.fingerprint === undefined ? [] : [`    certificate ${tame(endpoint.fingerprint)}`]),
-    ...trouble.map((sentence) => wrap(`    ${tame(sentence)}`, columns, '    ')),
+    ...(endpoint.fingerprint === undefined ? [] : [`    certificate ${sanitizeLine(endpoint.fingerprint)}`]),
+    ...trouble.map((sentence) => wrap(`    ${sanitizeLine(sentence)}`, columns, '    ')),
   ]
 }
 
@@ -72,7 +72,7 @@ function featureLines({ feature, wanted, missing }: FeatureCheck, { paint, colum
       ),
     ]
   }
-  const lacks = missing.map(({ path, privilege }) => `${privilege} on ${tame(path)}`).join(', ')
+  const lacks = missing.map(({ path, privilege }) => `${privilege} on ${sanitizeLine(path)}`).join(', ')
   return [
     wrap(
       `    ${paint(wanted ? 'red' : 'dim', 'no ')}  ${name}  ${FEATURES[feature].means}${remark}: lacks ${lacks}`,

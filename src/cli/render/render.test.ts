@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { busy } from '../../../test/faces/alert-situation.ts'
+import { busyAlertingStatus } from '../../../test/faces/alert-situation.ts'
 import { ago, ahead, HOUR, MINUTE, SECOND } from '../../../test/faces/clock.ts'
 import { FakeAlerting } from '../../../test/faces/fake-alerting.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
-import { calm, cycling, hostNow, POLICY, stripNow } from '../../../test/faces/situation.ts'
+import { healthySiteState, hostNow, POLICY, powerCyclingState, stripNow } from '../../../test/faces/situation.ts'
 import { status as statusSchema } from '../../api/status.ts'
 import type { State } from '../../core/state/types.ts'
 import { hostReportOf } from '../../http/views/hosts.ts'
@@ -47,7 +47,7 @@ function daemonWith(state: State): FakeDaemon {
 
 /** The address of pve3 is a name that does not resolve. */
 function mistyped(): State {
-  const state = calm()
+  const state = healthySiteState()
   const seen = hostNow('pve3', 'unknown')
   const detail = 'the name pve33.lan cannot be looked up (ENOTFOUND)'
   const latest = Object.fromEntries(
@@ -60,7 +60,7 @@ function mistyped(): State {
 }
 
 function trouble(): State {
-  const state = calm()
+  const state = healthySiteState()
   const readings = {
     ...stripNow().readings,
     '0': { state: 'on' as const, watts: 180.4, alias: 'Plug 1', at: ago(SECOND) },
@@ -125,8 +125,8 @@ function trouble(): State {
   }
 }
 
-const CALM_ALERTS = busy({
-  channels: busy().channels.slice(0, 1),
+const CALM_ALERTS = busyAlertingStatus({
+  channels: busyAlertingStatus().channels.slice(0, 1),
   firing: {},
   drill: { startedMs: ago(6 * HOUR).wallMs, ok: true, legs: [] },
 })
@@ -142,25 +142,25 @@ const statusText = (state: State, alerts?: Partial<AlertingStatus>) => statusOn(
 
 describe('rendering of status and explain', () => {
   it.each([
-    ['status-calm', statusOn(calm())],
-    ['status-cycling', statusOn(cycling())],
-    ['status-trouble', statusOn(trouble(), busy())],
+    ['status-calm', statusOn(healthySiteState())],
+    ['status-cycling', statusOn(powerCyclingState())],
+    ['status-trouble', statusOn(trouble(), busyAlertingStatus())],
   ])('the status screen %s matches its golden file', async (name, text) => {
     await expect(atEveryWidth(text)).toMatchFileSnapshot(golden(name))
   })
 
   it.each([
-    ['explain-cycling', cycling, 'pve2'],
+    ['explain-cycling', powerCyclingState, 'pve2'],
     ['explain-locked-out', trouble, 'pve3'],
-    ['explain-watched-only', calm, 'nas'],
-    ['explain-healthy', calm, 'pve1'],
+    ['explain-watched-only', healthySiteState, 'nas'],
+    ['explain-healthy', healthySiteState, 'pve1'],
   ])('the explain screen %s matches its golden file', async (name, situation, host) => {
     const report = hostReportOf(daemonWith(situation()), host)
     await expect(atEveryWidth((canvas) => renderExplanation(report!, canvas))).toMatchFileSnapshot(golden(name))
   })
 
   it('an outlet counts as verified once it has recovered its host', () => {
-    const state = calm()
+    const state = healthySiteState()
     const record = { host: 'pve1', cycleTimes: [], provenOutlets: ['strip/0'] }
     const explained = (hosts: typeof state.hosts) =>
       renderExplanation(hostReportOf(daemonWith({ ...state, hosts }), 'pve1')!, bare)
@@ -169,7 +169,7 @@ describe('rendering of status and explain', () => {
   })
 
   it('explain lists the guards of a healthy host only on request', () => {
-    const report = hostReportOf(daemonWith(calm()), 'pve1')!
+    const report = hostReportOf(daemonWith(healthySiteState()), 'pve1')!
     expect(renderExplanation(report, bare)).not.toContain('Guards')
     expect(renderExplanation(report, bare, true)).toMatch(
       /power cycle\n {2}host-alive: .*are not blocking\n {2}storm: /s,
@@ -177,7 +177,7 @@ describe('rendering of status and explain', () => {
   })
 
   it('status names a host that is down even if an older watchdog lists no troubles', () => {
-    const old = { ...statusOf(daemonWith(cycling()), []), troubles: undefined }
+    const old = { ...statusOf(daemonWith(powerCyclingState()), []), troubles: undefined }
     expect(renderStatus(old, bare)).toMatch(/^pve2 is down\.\n/)
   })
 
@@ -193,8 +193,10 @@ describe('rendering of status and explain', () => {
   })
 
   it('status warns if nobody is notified, and omits alerts if alerting is unavailable', () => {
-    expect(statusText(calm(), {})).toContain('Alerts: none; nobody is notified, since no channel is configured.')
-    const daemon = daemonWith(calm())
+    expect(statusText(healthySiteState(), {})).toContain(
+      'Alerts: none; nobody is notified, since no channel is configured.',
+    )
+    const daemon = daemonWith(healthySiteState())
     daemon.alerting = undefined
     const text = renderStatus(statusSchema.parse(statusOf(daemon, [])), bare)
     expect(text).not.toContain('Alerts')
@@ -209,9 +211,11 @@ describe('rendering of status and explain', () => {
     expect(statusText(trouble())).toMatch(
       /\nDRY RUN: .* To enable them, set mode: act in \/etc\/proxmox-watchdog\/watchdog.yaml\./,
     )
-    const forced = calm({ meta: { meta: { key: 'meta', epoch: 1, nextId: 1, forcedDryRun: 'The state was lost.' } } })
+    const forced = healthySiteState({
+      meta: { meta: { key: 'meta', epoch: 1, nextId: 1, forcedDryRun: 'The state was lost.' } },
+    })
     expect(statusText(forced)).toMatch(/\nDRY RUN: .* The state was lost\. `resume` ends this\./)
-    expect(statusText(calm())).not.toContain('DRY RUN')
+    expect(statusText(healthySiteState())).not.toContain('DRY RUN')
   })
 
   it('escape sequences from a device are neutralized', () => {
@@ -219,7 +223,7 @@ describe('rendering of status and explain', () => {
       ...stripNow().readings,
       '3': { state: 'on' as const, alias: 'x\u001b[2Jy\nz', at: ago(SECOND) },
     }
-    const state = calm({ devicesNow: { strip: stripNow({ readings }) } })
+    const state = healthySiteState({ devicesNow: { strip: stripNow({ readings }) } })
     const text = outletsTable(outletsOf(state, ahead(0)), bare).join('\n')
     expect(text).not.toContain('\u001b')
     expect(text).toContain('x\\u001b[2Jy z')

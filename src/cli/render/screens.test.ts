@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { ago, HOUR, MINUTE, NOON } from '../../../test/faces/clock.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
-import type { AuditFinding, NodeWatchdogStatusAnswer } from '../../api/audit.ts'
+import type { AuditFinding, NodeWatchdogStatusResponse } from '../../api/audit.ts'
 import type { Event } from '../../api/events.ts'
 import { parseSituation } from '../../api/situation.ts'
-import type { UpsAnswer } from '../../api/ups.ts'
+import type { UpsStatusResponse } from '../../api/ups.ts'
 import { planSituation } from '../../core/plan/plan.ts'
 import type { Forecast } from '../../core/plan/ups/types.ts'
 import { pastOf } from '../../http/views/moments.ts'
@@ -47,7 +47,7 @@ const FINDINGS: readonly AuditFinding[] = [
   fence('pve2'),
 ]
 
-const outage: NonNullable<UpsAnswer['outage']> = {
+const outage: NonNullable<UpsStatusResponse['outage']> = {
   ...{ id: 'power-1', started: iso(12 * MINUTE), stage: 'on-battery', dryRun: false, guests: [], clusters: [] },
   stages: [
     { name: 'secondaries', begun: since(7 * MINUTE), why: 'on battery for 5 min', committed: true },
@@ -64,7 +64,7 @@ const outage: NonNullable<UpsAnswer['outage']> = {
   ],
   story: [{ at: iso(7 * MINUTE), sentence: 'Stage secondaries begins: pve2 and pve3 go down, guests first.' }],
 }
-const UPS: UpsAnswer = {
+const UPS: UpsStatusResponse = {
   configured: true,
   units: [
     {
@@ -143,7 +143,7 @@ const EVENTS: readonly Event[] = [
   },
 ]
 
-const NODE: NodeWatchdogStatusAnswer = {
+const NODE: NodeWatchdogStatusResponse = {
   ...{ cluster: 'home', node: 'pve1', armed: 'armed', online: false, lrm: { state: 'active', watchdog: 'active' } },
   ...{ working: false, steps: [] },
   journal: { mux: 'running', driver: 'Software Watchdog', lrm: 'active', crm: 'unknown', clients: [812] },

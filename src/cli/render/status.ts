@@ -1,16 +1,16 @@
 import type { AlertingBrief } from '../../api/alerts.ts'
 import type { Host, Status } from '../../api/status.ts'
-import { spell, withDue } from '../../api/words/format.ts'
+import { appendDeadline, durationText } from '../../api/words/format.ts'
 import { instanceLines } from '../../api/words/pair.ts'
 import { outletName, outletRemarks, requestLines, watts } from '../../api/words/power.ts'
 import {
-  deliveryTroubles,
-  dryRun,
+  deliveryProblems,
+  dryRunNotice,
   healthySentence,
   hostRemarks,
-  isolation,
+  isolationNotice,
+  monitoringProblems,
   rankOf,
-  watchTroubles,
 } from '../../api/words/status.ts'
 import { wrap } from '../../core/layout.ts'
 import { largest } from '../../core/long-lists.ts'
@@ -23,7 +23,7 @@ import { deviceLines, operationLines } from './power.ts'
 export type { Canvas } from '../text/canvas.ts'
 
 /** Further problems appear in the tables below, or in `cluster` and `ups status`. */
-const MAX_TROUBLES = 5
+const MAX_SHOWN_PROBLEMS = 5
 
 /**
  * Renders the overview of the site, the watchdog, the hosts and the running operations. Problems come first, and
@@ -32,13 +32,13 @@ const MAX_TROUBLES = 5
 export function renderStatus(status: Status, canvas: Canvas): string {
   const { paint } = canvas
   const sections = [
-    [...site(status, canvas), ...watchdog(status, canvas)],
-    hosts(status, canvas),
+    [...siteLines(status, canvas), ...watchdogLines(status, canvas)],
+    hostTable(status, canvas),
     status.operations.flatMap((operation) => operationLines(operation, canvas)),
-    titled('Instances', instances(status, paint), canvas),
+    titled('Instances', pairLines(status, paint), canvas),
     titled('Requests', requestLines(status.requests), canvas),
-    titled('References', references(status, paint), canvas),
-    titled('Power devices', deviceLines(status.devices.filter(isOdd), { paint, columns: 0 }), canvas),
+    titled('References', referenceLines(status, paint), canvas),
+    titled('Power devices', deviceLines(status.devices.filter(needsAttention), { paint, columns: 0 }), canvas),
     titled('Other outlets', otherOutlets(status, paint), canvas),
   ].filter((lines) => lines.length > 0)
   const taken = sections.reduce((sum, lines) => sum + lines.join('\n').split('\n').length + 1, 0)
@@ -50,18 +50,20 @@ export function renderStatus(status: Status, canvas: Canvas): string {
 }
 
 /** Lists the site's problems, most severe first, or states that there are none. */
-function site(status: Status, { paint, columns }: Canvas): string[] {
+function siteLines(status: Status, { paint, columns }: Canvas): string[] {
   const { hosts, round, troubles = hostsNotUp(hosts) } = status
   const critical = troubles.filter(({ severity }) => severity === 'critical').map(({ sentence }) => sentence)
   const warnings = troubles.filter(({ severity }) => severity === 'warning').map(({ sentence }) => sentence)
   const all = [
-    ...[...isolation(status), ...critical].map((sentence) => ({ style: 'red' as const, sentence })),
+    ...[...isolationNotice(status), ...critical].map((sentence) => ({ style: 'red' as const, sentence })),
     ...warnings.map((sentence) => ({ style: 'yellow' as const, sentence })),
   ]
   if (all.length === 0)
     return [paint('green', wrap(healthySentence(hosts, round.started !== undefined), columns, '  '))]
-  const shown = all.slice(0, MAX_TROUBLES).map(({ style, sentence }) => paint(style, wrap(sentence, columns, '  ')))
-  return all.length > MAX_TROUBLES ? [...shown, `and ${all.length - MAX_TROUBLES} more`] : shown
+  const shown = all
+    .slice(0, MAX_SHOWN_PROBLEMS)
+    .map(({ style, sentence }) => paint(style, wrap(sentence, columns, '  ')))
+  return all.length > MAX_SHOWN_PROBLEMS ? [...shown, `and ${all.length - MAX_SHOWN_PROBLEMS} more`] : shown
 }
 
 /** Derives the problems from the host verdicts, because an older watchdog does not send `troubles`. */
@@ -76,24 +78,24 @@ function hostsNotUp(hosts: readonly Host[]): NonNullable<Status['troubles']> {
 }
 
 /** Renders the health of the watchdog itself and of alert delivery. */
-function watchdog(status: Status, { paint, columns }: Canvas): string[] {
+function watchdogLines(status: Status, { paint, columns }: Canvas): string[] {
   const { round, health, version, started, mode } = status
-  const turn = round.started === undefined ? 'no round yet' : `last round ${spell(round.started.agoMs)} ago`
+  const turn = round.started === undefined ? 'no round yet' : `last round ${durationText(round.started.agoMs)} ago`
   const state = health.live
     ? health.ready
       ? paint('green', 'healthy')
       : paint('yellow', 'starting')
     : paint('red', 'UNHEALTHY')
-  const troubles = [...health.reasons, ...watchTroubles(status)]
+  const troubles = [...health.reasons, ...monitoringProblems(status)]
   return [
-    wrap(`Watchdog ${state}, mode ${mode}, ${turn}, up ${spell(started.agoMs)} (${version})`, columns, '  '),
+    wrap(`Watchdog ${state}, mode ${mode}, ${turn}, up ${durationText(started.agoMs)} (${version})`, columns, '  '),
     ...troubles.map((sentence) => paint('red', wrap(`! ${sentence}`, columns, '  '))),
-    ...dryRun(status).map((sentence) => paint('yellow', wrap(sentence, columns, '  '))),
-    ...(health.alerting === undefined ? [] : [wrap(alertsBrief(health.alerting, paint), columns, '  ')]),
+    ...dryRunNotice(status).map((sentence) => paint('yellow', wrap(sentence, columns, '  '))),
+    ...(health.alerting === undefined ? [] : [wrap(alertSummaryLine(health.alerting, paint), columns, '  ')]),
   ]
 }
 
-function instances({ pair }: Status, paint: Paint): string[] {
+function pairLines({ pair }: Status, paint: Paint): string[] {
   if (pair === undefined) return []
   return instanceLines(pair).map(({ isHealthy, sentence }) => (isHealthy ? sentence : paint('yellow', sentence)))
 }
@@ -110,7 +112,7 @@ const COLUMNS = [
   { title: 'POWER', right: true, spare: 3 },
 ] as const
 
-function hosts(status: Status, canvas: Canvas): string[] {
+function hostTable(status: Status, canvas: Canvas): string[] {
   if (status.hosts.length === 0) return []
   const severalClusters = new Set(status.hosts.map(({ cluster }) => cluster)).size > 1
   const remarksOf = new Map(status.hosts.map((host) => [host, remarks(host, canvas)]))
@@ -120,24 +122,24 @@ function hosts(status: Status, canvas: Canvas): string[] {
     severalClusters ? host.cluster : '',
     host.address,
     { text: host.verdict, style: VERDICT_STYLE[host.verdict] },
-    host.since === undefined ? '' : spell(host.since.agoMs),
+    host.since === undefined ? '' : durationText(host.since.agoMs),
     host.failures === 0 ? '' : { text: String(host.failures), style: 'yellow' },
-    cycles(host),
+    cyclesCell(host),
     host.outlets.map((outlet) => `${outletName(outlet)} ${outlet.state}`).join(', '),
-    power(host),
+    powerCell(host),
   ])
   const [titles = [], ...groups] = tableRows(COLUMNS, rows, canvas)
   return [...titles, ...groups.flatMap((lines, index) => [...lines, ...(remarksOf.get(ordered[index] as Host) ?? [])])]
 }
 
-function cycles({ watchedOnly, outage, lockout, maxCycles }: Host): Cell {
+function cyclesCell({ watchedOnly, outage, lockout, maxCycles }: Host): Cell {
   if (watchedOnly || (outage === undefined && lockout === undefined)) return ''
   const done = outage?.cycles ?? 0
   const style: Style | undefined = done > 0 ? 'yellow' : undefined
   return { text: `${done}/${maxCycles}`, style: lockout === undefined ? style : 'red' }
 }
 
-function power(host: Host): Cell {
+function powerCell(host: Host): Cell {
   const metered = host.outlets.filter((outlet) => outlet.watts !== undefined)
   if (metered.length === 0) return ''
   const total = metered.reduce((sum, outlet) => sum + (outlet.watts ?? 0), 0)
@@ -150,7 +152,7 @@ function remarks(host: Host, { paint, columns }: Canvas): string[] {
     ...hostRemarks(host),
     ...(host.verdict === 'up' || host.next === undefined
       ? []
-      : [`next: ${withDue(host.next.sentence, host.next.due)}`]),
+      : [`next: ${appendDeadline(host.next.sentence, host.next.due)}`]),
   ]
   return lines.map((line, index) => {
     const branch = index === lines.length - 1 ? '└' : '├'
@@ -159,7 +161,7 @@ function remarks(host: Host, { paint, columns }: Canvas): string[] {
 }
 
 /** Lists the reference targets that are not responding. */
-function references(status: Status, paint: Paint): string[] {
+function referenceLines(status: Status, paint: Paint): string[] {
   const odd = status.references.filter(({ answers }) => answers !== true)
   const width = largest(odd.map(({ name }) => name.length))
   return odd.map(({ name, address, answers, probes }) => {
@@ -169,7 +171,7 @@ function references(status: Status, paint: Paint): string[] {
   })
 }
 
-function isOdd({ reachable, identityOk, faults }: Status['devices'][number]): boolean {
+function needsAttention({ reachable, identityOk, faults }: Status['devices'][number]): boolean {
   return reachable !== true || identityOk === false || faults !== undefined
 }
 
@@ -188,14 +190,14 @@ function otherOutlets(status: Status, paint: Paint): string[] {
 }
 
 /** These lines are reserved for the section title and the shell prompt. */
-const AROUND_EVENTS = 2
+const RESERVED_LINES = 2
 
 /** Renders the latest events. A terminal shows the newest first, and only as many as fit without scrolling. */
 function lastEvents({ events }: Status, { paint, columns, rows = 0 }: Canvas, taken: number): string[] {
   const canvas = { paint, columns: columns === 0 ? 0 : columns - 2 }
   const lines = events.map((event) => eventLine(event, canvas, 'clock'))
   if (columns === 0) return lines
-  let free = rows === 0 ? Number.POSITIVE_INFINITY : rows - taken - AROUND_EVENTS
+  let free = rows === 0 ? Number.POSITIVE_INFINITY : rows - taken - RESERVED_LINES
   return lines.reverse().filter((line) => {
     free -= line.split('\n').length
     return free >= 0
@@ -211,11 +213,11 @@ function titled(title: string, lines: readonly string[], { paint, columns }: Can
   ]
 }
 
-const LOUDEST_FIRST = ['emergency', 'critical', 'warning', 'info']
+const SEVERITY_ORDER = ['emergency', 'critical', 'warning', 'info']
 
 /** Summarizes the firing alerts and any delivery problems in one line. */
-export function alertsBrief(brief: AlertingBrief, paint: Paint): string {
-  const trouble = deliveryTroubles(brief)
+export function alertSummaryLine(brief: AlertingBrief, paint: Paint): string {
+  const trouble = deliveryProblems(brief)
   const grave = trouble.length > 0 || firingOf(brief) > 0
   return paint(grave ? 'yellow' : undefined, `Alerts: ${[firing(brief), ...trouble].join('; ')}.`)
 }
@@ -225,7 +227,7 @@ export function firingOf({ firing }: AlertingBrief): number {
 }
 
 function firing(brief: AlertingBrief): string {
-  const kinds = LOUDEST_FIRST.flatMap((severity) =>
+  const kinds = SEVERITY_ORDER.flatMap((severity) =>
     (brief.firing[severity] ?? 0) > 0 ? [`${brief.firing[severity]} ${severity}`] : [],
   )
   return kinds.length === 0 ? 'none' : `${kinds.join(', ')}`

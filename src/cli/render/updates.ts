@@ -1,9 +1,9 @@
-import type { UpdatePlan, UpdateRunAnswer, Updates } from '../../api/updates.ts'
-import { localTime, spell } from '../../api/words/format.ts'
+import type { UpdatePlan, UpdateRunResponse, Updates } from '../../api/updates.ts'
+import { durationText, localTime } from '../../api/words/format.ts'
 import {
   hostDetails,
   hostState,
-  isAtWork,
+  isBeingUpdated,
   leftoverLines,
   NOT_CONFIGURED,
   plannedGuests,
@@ -14,7 +14,7 @@ import {
   scheduleSentence,
 } from '../../api/words/updates.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { type Style, tame } from '../text/paint.ts'
+import { type Style, sanitizeLine } from '../text/paint.ts'
 import { table, wrap } from '../text/table.ts'
 
 const STYLES = { ok: 'green', unknown: 'dim', warning: 'yellow', critical: 'red' } as const
@@ -23,19 +23,19 @@ const CONTINUE = 'Continue with `proxmox-watchdog updates resume`, or end it wit
 const MAX_PACKAGES_NAMED = 8
 
 export function renderUpdates({ schedule, run }: Updates, canvas: Canvas): string {
-  const when = schedule === undefined ? NOT_CONFIGURED : tame(scheduleSentence(schedule))
+  const when = schedule === undefined ? NOT_CONFIGURED : sanitizeLine(scheduleSentence(schedule))
   if (run !== undefined) return `${renderUpdateRun(run, canvas)}\n\n${when}`
   return schedule === undefined ? when : `${NONE}\n${when}`
 }
 
-export function renderUpdateRun(run: UpdateRunAnswer, canvas: Canvas): string {
+export function renderUpdateRun(run: UpdateRunResponse, canvas: Canvas): string {
   const { paint } = canvas
   const { state, securityOnly, started, by, sentence, hosts } = run
   const title = paint('bold', securityOnly ? 'Security update' : 'Update')
   const rows = hosts.map((host) => {
     const { text, tone } = hostState(host, run)
-    const ms = isAtWork(host, run) ? host.since.agoMs : host.tookMs
-    return [host.host, { text, style: STYLES[tone] }, ms === undefined ? '' : spell(ms), hostDetails(host)]
+    const ms = isBeingUpdated(host, run) ? host.since.agoMs : host.tookMs
+    return [host.host, { text, style: STYLES[tone] }, ms === undefined ? '' : durationText(ms), hostDetails(host)]
   })
   const columns = [
     { title: 'HOST' },
@@ -48,15 +48,15 @@ export function renderUpdateRun(run: UpdateRunAnswer, canvas: Canvas): string {
     ...(state === 'paused' || state === 'stopped' ? [...leftoverLines(run), CONTINUE] : []),
   ]
   return [
-    `${title} ${paint(STYLES[RUN_TONES[state]], state)}: ${progressOf(run)}. Started ${spell(started.agoMs)} ago by ${tame(by)}.`,
-    tame(sentence),
+    `${title} ${paint(STYLES[RUN_TONES[state]], state)}: ${progressOf(run)}. Started ${durationText(started.agoMs)} ago by ${sanitizeLine(by)}.`,
+    sanitizeLine(sentence),
     '',
     ...table(columns, rows, canvas),
-    ...(remarks.length === 0 ? [] : ['', ...remarks.map(tame)]),
+    ...(remarks.length === 0 ? [] : ['', ...remarks.map(sanitizeLine)]),
   ].join('\n')
 }
 
-export function renderUpdateHistory(runs: readonly UpdateRunAnswer[], canvas: Canvas): string {
+export function renderUpdateHistory(runs: readonly UpdateRunResponse[], canvas: Canvas): string {
   if (runs.length === 0) return NONE
   const columns = [
     { title: 'STARTED' },
@@ -69,14 +69,14 @@ export function renderUpdateHistory(runs: readonly UpdateRunAnswer[], canvas: Ca
     localTime(started.at),
     by,
     { text: state, style: STYLES[RUN_TONES[state]] },
-    ended === undefined ? '' : spell(started.agoMs - ended.agoMs),
+    ended === undefined ? '' : durationText(started.agoMs - ended.agoMs),
     sentence,
   ])
   return table(columns, rows, canvas).join('\n')
 }
 
 export function renderUpdatePlan(plan: UpdatePlan, allPackages: boolean, { paint, columns }: Canvas): string {
-  const line = (text: string, style?: Style) => paint(style, wrap(`  ${tame(text)}`, columns, '    '))
+  const line = (text: string, style?: Style) => paint(style, wrap(`  ${sanitizeLine(text)}`, columns, '    '))
   const against = (objections: UpdatePlan['objections']) =>
     objections.map(({ sentence, lasting }) =>
       line(`${lasting === true ? 'Stops the run' : 'Delays the run'}: ${sentence}`, 'red'),
@@ -84,12 +84,12 @@ export function renderUpdatePlan(plan: UpdatePlan, allPackages: boolean, { paint
   const verdict = planVerdict(plan)
   const hosts = plan.hosts.flatMap((host) => [
     '',
-    paint('bold', tame(plannedTitle(host))),
+    paint('bold', sanitizeLine(plannedTitle(host))),
     ...against(host.objections),
     ...host.warnings.map((sentence) => line(`Warning: ${sentence}`, 'yellow')),
     ...packageLines(host.packages ?? [], allPackages).map((text) => line(text, 'dim')),
     ...plannedGuests(host).map((sentence) => line(sentence)),
-    ...host.steps.map(({ atMs, what }) => line(`${`+${spell(atMs)}`.padEnd(12)} ${what}`)),
+    ...host.steps.map(({ atMs, what }) => line(`${`+${durationText(atMs)}`.padEnd(12)} ${what}`)),
     ...(host.ifRebootHangs === undefined ? [] : [line(host.ifRebootHangs)]),
   ])
   return [paint(STYLES[verdict.tone], verdict.sentence), ...against(plan.objections), ...hosts].join('\n')

@@ -1,8 +1,14 @@
-import { clock, clusterSentences, NOT_OVER, planTitle, ROUTINE } from '../../api/words/ups-plan.ts'
-import { spell } from '../../core/phrase.ts'
+import {
+  clusterSentences,
+  FORECAST_UNFINISHED,
+  formatElapsed,
+  planTitle,
+  ROUTINE_EVENT_CODES,
+} from '../../api/words/ups-plan.ts'
+import { durationText } from '../../core/phrase.ts'
 import type { Forecast, ForecastCluster, ForecastHost, ForecastUnit } from '../../core/plan/ups/types.ts'
 import type { PlanRisk } from '../../core/ups/risks.ts'
-import { tame } from '../text/paint.ts'
+import { sanitizeLine } from '../text/paint.ts'
 import { table, wrap } from '../text/table.ts'
 import type { Canvas } from './status.ts'
 
@@ -13,7 +19,9 @@ export function renderUpsPlan(forecast: Forecast, risks: readonly PlanRisk[], ca
   return [
     paint('bold', planTitle(forecast)),
     ...(risks.length === 0 ? [] : ['', paint(grave.length > 0 ? 'red' : 'bold', 'Risks')]),
-    ...risks.map(({ sentence, grave: isGrave }) => wrap(`  ${isGrave ? '!' : '-'} ${tame(sentence)}`, columns, '    ')),
+    ...risks.map(({ sentence, grave: isGrave }) =>
+      wrap(`  ${isGrave ? '!' : '-'} ${sanitizeLine(sentence)}`, columns, '    '),
+    ),
     '',
     ...unitLines(forecast.units, canvas),
     '',
@@ -21,10 +29,10 @@ export function renderUpsPlan(forecast: Forecast, risks: readonly PlanRisk[], ca
     '',
     ...forecast.clusters.flatMap((cluster) => clusterLines(cluster, canvas)),
     paint('bold', 'Timeline'),
-    ...timeLines(forecast, canvas),
+    ...timelineLines(forecast, canvas),
     '',
     paint('bold', 'Assumptions'),
-    ...forecast.supposed.map((sentence) => wrap(`  - ${tame(sentence)}`, columns, '    ')),
+    ...forecast.supposed.map((sentence) => wrap(`  - ${sanitizeLine(sentence)}`, columns, '    ')),
   ].join('\n')
 }
 
@@ -38,7 +46,7 @@ function unitLines(units: readonly ForecastUnit[], canvas: Canvas): string[] {
     units.map((unit) => [
       unit.unit,
       unit.chargePercent === undefined ? '?' : `${Math.round(unit.chargePercent)} %`,
-      unit.runtimeMs === undefined ? '?' : spell(unit.runtimeMs),
+      unit.runtimeMs === undefined ? '?' : durationText(unit.runtimeMs),
       endOf(unit),
       loadOf(unit),
     ]),
@@ -56,7 +64,7 @@ function loadOf({ watts, loads, restRatio }: ForecastUnit): string {
 }
 
 function endOf({ leftPercent, emptyAfterMs }: ForecastUnit) {
-  if (emptyAfterMs !== undefined) return { text: `empty after ${spell(emptyAfterMs)}`, style: 'red' as const }
+  if (emptyAfterMs !== undefined) return { text: `empty after ${durationText(emptyAfterMs)}`, style: 'red' as const }
   return leftPercent === undefined ? '' : `${Math.round(leftPercent)} %`
 }
 
@@ -68,19 +76,21 @@ function hostLines({ hosts, mainsBackAfterMs: mainsMs }: Forecast, canvas: Canva
   const rows = hosts.map((host) => [
     host.host,
     host.stage ?? 'stays up',
-    host.guests === 0 ? '' : `${host.guests} in ${spell(host.guestsMs)}`,
-    spell(host.nodeMs),
+    host.guests === 0 ? '' : `${host.guests} in ${durationText(host.guestsMs)}`,
+    durationText(host.nodeMs),
     offOf(host),
-    host.backAfterMs === undefined || mainsMs === undefined ? '' : spell(Math.max(0, host.backAfterMs - mainsMs)),
+    host.backAfterMs === undefined || mainsMs === undefined
+      ? ''
+      : durationText(Math.max(0, host.backAfterMs - mainsMs)),
   ])
   return table(titles, rows, canvas)
 }
 
 function offOf({ offAfterMs, lostPowerAfterMs }: ForecastHost) {
   if (lostPowerAfterMs !== undefined) {
-    return { text: `${spell(lostPowerAfterMs)}, power lost`, style: 'red' as const }
+    return { text: `${durationText(lostPowerAfterMs)}, power lost`, style: 'red' as const }
   }
-  return offAfterMs === undefined ? '' : spell(offAfterMs)
+  return offAfterMs === undefined ? '' : durationText(offAfterMs)
 }
 
 function clusterLines(forecast: ForecastCluster, { paint, columns }: Canvas): string[] {
@@ -89,13 +99,13 @@ function clusterLines(forecast: ForecastCluster, { paint, columns }: Canvas): st
   return [paint('bold', `Cluster ${forecast.cluster}`), ...lines.map((line) => wrap(`  ${line}`, columns, '    ')), '']
 }
 
-function timeLines({ timeline, ends }: Forecast, { paint, columns }: Canvas): string[] {
-  const width = Math.max(7, ...timeline.map(({ afterMs }) => clock(afterMs).length))
+function timelineLines({ timeline, ends }: Forecast, { paint, columns }: Canvas): string[] {
+  const width = Math.max(7, ...timeline.map(({ afterMs }) => formatElapsed(afterMs).length))
   const indent = ' '.repeat(width + 2)
-  const shown = timeline.filter(({ code }) => !ROUTINE.has(code))
+  const shown = timeline.filter(({ code }) => !ROUTINE_EVENT_CODES.has(code))
   const lines = shown.map(({ afterMs, code, sentence }) => {
-    const text = code === 'supposed' ? paint('dim', tame(sentence)) : tame(sentence)
-    return wrap(`${clock(afterMs).padStart(width)}  ${text}`, columns, indent)
+    const text = code === 'supposed' ? paint('dim', sanitizeLine(sentence)) : sanitizeLine(sentence)
+    return wrap(`${formatElapsed(afterMs).padStart(width)}  ${text}`, columns, indent)
   })
-  return ends === 'over' ? lines : [...lines, `${indent}${NOT_OVER}`]
+  return ends === 'over' ? lines : [...lines, `${indent}${FORECAST_UNFINISHED}`]
 }

@@ -1,7 +1,7 @@
 import type { RehearsedPart } from '../../api/ups.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { tame } from '../text/paint.ts'
+import { sanitizeLine } from '../text/paint.ts'
 
 const MARKS = {
   ok: { mark: 'ok  ', style: 'green' },
@@ -14,12 +14,12 @@ export function renderRehearsal(parts: readonly RehearsedPart[], { paint, column
   const about = [...new Set(parts.map((part) => part.about))]
   const failed = parts.filter(({ result }) => result === 'failed').length
   const lines = about.flatMap((name) => [
-    paint('bold', tame(name)),
+    paint('bold', sanitizeLine(name)),
     ...parts
       .filter((part) => part.about === name)
       .map(({ result, sentence }) => {
         const { mark, style } = MARKS[result]
-        return wrap(`  ${paint(style, mark)}  ${tame(sentence)}`, columns, ' '.repeat(8))
+        return wrap(`  ${paint(style, mark)}  ${sanitizeLine(sentence)}`, columns, ' '.repeat(8))
       }),
   ])
   const sum =

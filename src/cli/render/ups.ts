@@ -1,16 +1,16 @@
-import type { UpsAnswer, UpsOutage, UpsUnit } from '../../api/ups.ts'
+import type { UpsOutage, UpsStatusResponse, UpsUnit } from '../../api/ups.ts'
 import { clockTime, localTime } from '../../api/words/format.ts'
-import { chargeOf, loadOf, NO_UPS, outageSentence, stageSentence, statusOf } from '../../api/words/ups.ts'
+import { chargeOf, describeStageProgress, loadOf, NO_UPS, outageSentence, statusOf } from '../../api/words/ups.ts'
 import { wrap } from '../../core/layout.ts'
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { tame } from '../text/paint.ts'
+import { sanitizeLine } from '../text/paint.ts'
 import { table } from '../text/table.ts'
 
-const SHOWN_STORY = 8
+const MAX_SHOWN_EVENTS = 8
 
 /** Renders one line per UPS. During a power failure it also shows the progress of every host. */
-export function renderUps({ configured, units, outage }: UpsAnswer, canvas: Canvas): string {
+export function renderUps({ configured, units, outage }: UpsStatusResponse, canvas: Canvas): string {
   if (!configured) return NO_UPS
   const lines = unitLines(units, canvas)
   if (outage === undefined) return lines.join('\n')
@@ -29,38 +29,38 @@ function unitLines(units: readonly UpsUnit[], canvas: Canvas): string[] {
   const rows = units.map((unit) => [
     unit.name,
     { text: unit.supply, style: unit.supply === 'mains' ? ('green' as const) : ('red' as const) },
-    unit.since === undefined ? '' : spell(unit.since.agoMs),
+    unit.since === undefined ? '' : durationText(unit.since.agoMs),
     chargeOf(unit),
-    unit.runtimeMs === undefined ? '' : spell(unit.runtimeMs),
+    unit.runtimeMs === undefined ? '' : durationText(unit.runtimeMs),
     loadOf(unit),
     statusOf(unit),
   ])
   const unresponsive = units.filter(({ heard }) => !heard)
   return [
     ...table(titles, rows, canvas),
-    ...unresponsive.map(({ name, why }) => wrap(`${name}: ${tame(why ?? 'No reply.')}`, canvas.columns, '  ')),
+    ...unresponsive.map(({ name, why }) => wrap(`${name}: ${sanitizeLine(why ?? 'No reply.')}`, canvas.columns, '  ')),
   ]
 }
 
 function outageLines(outage: UpsOutage, canvas: Canvas): string[] {
   const { paint, columns } = canvas
   const head = outageSentence(outage)
-  const stages = outage.stages.map((stage) => wrap(`  ${tame(stageSentence(stage))}`, columns, '    '))
-  const rows = outage.hosts.map(({ host, step, since, error }) => [host, step, spell(since.agoMs), error ?? ''])
+  const stages = outage.stages.map((stage) => wrap(`  ${sanitizeLine(describeStageProgress(stage))}`, columns, '    '))
+  const rows = outage.hosts.map(({ host, step, since, error }) => [host, step, durationText(since.agoMs), error ?? ''])
   const titles = [...['HOST', 'STEP', 'FOR'].map((title) => ({ title })), { title: 'LAST ERROR', prose: true }]
   const story = outage.story
-    .slice(-SHOWN_STORY)
-    .map(({ at, sentence }) => wrap(`${clockTime(at)}  ${tame(sentence)}`, columns, ' '.repeat(10)))
+    .slice(-MAX_SHOWN_EVENTS)
+    .map(({ at, sentence }) => wrap(`${clockTime(at)}  ${sanitizeLine(sentence)}`, columns, ' '.repeat(10)))
   return [paint('bold', wrap(head, columns, '  ')), ...stages, '', ...table(titles, rows, canvas), '', ...story]
 }
 
 /** Renders the reports of past power failures, newest first. */
-export function renderUpsHistory({ ended }: UpsAnswer, { paint, columns }: Canvas): string {
+export function renderUpsHistory({ ended }: UpsStatusResponse, { paint, columns }: Canvas): string {
   if (ended.length === 0) return 'No power failure is on record.'
   return ended
     .map(
       ({ started, report }) =>
-        `${paint('bold', localTime(started))}\n${wrap(`  ${tame(report ?? '')}`, columns, '  ')}`,
+        `${paint('bold', localTime(started))}\n${wrap(`  ${sanitizeLine(report ?? '')}`, columns, '  ')}`,
     )
     .join('\n\n')
 }

@@ -10,7 +10,7 @@ export function canvasOf(terminal: { readonly colour: boolean; columns(): number
 /**
  * Reports whether the terminal can show block characters, which requires a UTF-8 locale (see locale(7) for precedence).
  */
-export function drawsBlocks(env: NodeJS.ProcessEnv): boolean {
+export function supportsBlockCharacters(env: NodeJS.ProcessEnv): boolean {
   const locale = [env.LC_ALL, env.LC_CTYPE, env.LANG].find((value) => value !== undefined && value !== '')
   return /utf-?8/i.test(locale ?? '') && env.TERM !== 'dumb'
 }

@@ -14,22 +14,22 @@ export function helpText(text: string, columns: number): string {
     goesOn = isProse && line.length >= MIN_FULL_LINE
   }
   return lines
-    .map((line) => (COMMAND.test(line) ? command(line, columns) : wrap(line, columns, indentOf(line))))
+    .map((line) => (COMMAND.test(line) ? wrapCommand(line, columns) : wrap(line, columns, indentOf(line))))
     .join('\n')
 }
 
 /** Matches an example command. An example followed by a remark does not match, as it is not meant to be copied. */
 const COMMAND = /^ {2}\S+(?: \S+)+$/
 const QUOTED = /"[^"]*"|'[^']*'/g
-const GLUE = '\u00a0'
+const NO_BREAK_SPACE = '\u00a0'
 
 /** Wraps a command with shell line continuations so that it can be copied. Quoted strings are never split. */
-function command(line: string, columns: number): string {
+function wrapCommand(line: string, columns: number): string {
   if (widthOf(line) <= columns) return line
-  const whole = line.replaceAll(QUOTED, (quoted) => quoted.replaceAll(' ', GLUE))
+  const whole = line.replaceAll(QUOTED, (quoted) => quoted.replaceAll(' ', NO_BREAK_SPACE))
   return wrap(whole, columns === 0 ? 0 : columns - 2, '    ')
     .replaceAll('\n', ' \\\n')
-    .replaceAll(GLUE, ' ')
+    .replaceAll(NO_BREAK_SPACE, ' ')
 }
 
 function indentOf(line: string): string {

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
-import { visible } from '../../core/visible.ts'
+import { escapeInvisible } from '../../core/visible.ts'
 
-export { tame } from '../../core/visible.ts'
+export { sanitizeLine } from '../../core/visible.ts'
 
 const CODES = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, magenta: 35, cyan: 36 } as const
 export type Style = keyof typeof CODES
@@ -9,21 +9,21 @@ export type Style = keyof typeof CODES
 export type Paint = (style: Style | undefined, text: string) => string
 
 /** Our own colour codes carry this random number, which distinguishes them from escape sequences in untrusted text. */
-const SEAL = randomInt(1_000_000_000, 10_000_000_000)
-const SEALED = new RegExp(`\\u001b\\[${SEAL};(\\d+)m`)
+const COLOUR_NONCE = randomInt(1_000_000_000, 10_000_000_000)
+const OWN_COLOUR_PATTERN = new RegExp(`\\u001b\\[${COLOUR_NONCE};(\\d+)m`)
 
-const sealed = (code: number) => `\u001b[${SEAL};${code}m`
+const ownColourCode = (code: number) => `\u001b[${COLOUR_NONCE};${code}m`
 
 export function painter(colour: boolean): Paint {
   return (style, text) =>
-    colour && style !== undefined && text !== '' ? `${sealed(CODES[style])}${text}${sealed(0)}` : text
+    colour && style !== undefined && text !== '' ? `${ownColourCode(CODES[style])}${text}${ownColourCode(0)}` : text
 }
 
 /** Makes text safe for a terminal. Our own colour codes are kept, and all other control characters are made visible. */
 export function forTerminal(text: string): string {
   // The parts at odd indexes are colour codes.
-  const parts = text.split(SEALED)
-  return parts.map((part, index) => (index % 2 === 1 ? `\u001b[${part}m` : visible(part))).join('')
+  const parts = text.split(OWN_COLOUR_PATTERN)
+  return parts.map((part, index) => (index % 2 === 1 ? `\u001b[${part}m` : escapeInvisible(part))).join('')
 }
 
 export const VERDICT_STYLE = { up: 'green', wedged: 'yellow', down: 'red', unknown: 'yellow' } as const

@@ -1,7 +1,7 @@
 import { widthOf, wrap } from '../../core/layout.ts'
 import { largest } from '../../core/long-lists.ts'
 import type { Canvas } from './canvas.ts'
-import { type Paint, type Style, tame } from './paint.ts'
+import { type Paint, type Style, sanitizeLine } from './paint.ts'
 
 export { wrap } from '../../core/layout.ts'
 
@@ -19,11 +19,11 @@ export type Column = {
 }
 
 const GAP = '  '
-const BELOW = '    '
+const OVERFLOW_INDENT = '    '
 /** Free text is moved below its row if it would get fewer columns than this. */
-const MIN_PROSE = 28
+const MIN_PROSE_WIDTH = 28
 
-type Shown = { readonly index: number; readonly width: number }
+type VisibleColumn = { readonly index: number; readonly width: number }
 
 /**
  * Renders a table with aligned columns that fits the canvas, omitting empty columns. If `canvas` is only a `Paint`, the
@@ -44,7 +44,7 @@ export function tableRows(
   canvas: Canvas | Paint,
 ): string[][] {
   const { paint, columns: room } = typeof canvas === 'function' ? { paint: canvas, columns: 0 } : canvas
-  const used = columns.flatMap((column, index): Shown[] => {
+  const used = columns.flatMap((column, index): VisibleColumn[] => {
     const widths = rows.map((row) => widthOf(textOf(row[index])))
     return widths.some((width) => width > 0) ? [{ index, width: largest(widths, widthOf(column.title)) }] : []
   })
@@ -59,25 +59,25 @@ export function tableRows(
   ]
 }
 
-const totalOf = (shown: readonly Shown[]) =>
+const totalOf = (shown: readonly VisibleColumn[]) =>
   shown.reduce((sum, { width }) => sum + width, GAP.length * Math.max(0, shown.length - 1))
 
 /**
  * Chooses the columns to show. Free text is narrowed or moved first, since that loses nothing. Then optional columns
  * are dropped.
  */
-function layOut(columns: readonly Column[], used: readonly Shown[], room: number) {
+function layOut(columns: readonly Column[], used: readonly VisibleColumn[], room: number) {
   if (room === 0 || totalOf(used) <= room) return { shown: used, below: [] }
   const last = used.at(-1)
-  const isProse = ({ index }: Shown) => columns[index]?.prose === true
+  const isProse = ({ index }: VisibleColumn) => columns[index]?.prose === true
   const bare = used.filter((each) => !isProse(each))
   const free = room - totalOf(bare) - GAP.length
-  if (last !== undefined && isProse(last) && used.length - bare.length === 1 && free >= MIN_PROSE) {
+  if (last !== undefined && isProse(last) && used.length - bare.length === 1 && free >= MIN_PROSE_WIDTH) {
     return { shown: [...bare, { ...last, width: free }], below: [] }
   }
   let shown = bare
   while (totalOf(shown) > room) {
-    const spared = shown.reduce<Shown | undefined>((max, each) => {
+    const spared = shown.reduce<VisibleColumn | undefined>((max, each) => {
       const [own = 0, before = 0] = [columns[each.index]?.spare, max && columns[max.index]?.spare]
       return own > before ? each : max
     }, undefined)
@@ -90,7 +90,7 @@ function layOut(columns: readonly Column[], used: readonly Shown[], room: number
 /** Renders one row, which takes several lines if the text in its last cell is wrapped. */
 function rowLines(
   columns: readonly Column[],
-  shown: readonly Shown[],
+  shown: readonly VisibleColumn[],
   cells: readonly (Cell | undefined)[],
   paint: Paint,
 ): string[] {
@@ -108,7 +108,7 @@ function rowLines(
 
 function lineOf(
   columns: readonly Column[],
-  shown: readonly Shown[],
+  shown: readonly VisibleColumn[],
   cells: readonly (Cell | undefined)[],
   paint: Paint,
 ): string {
@@ -127,7 +127,7 @@ function lineOf(
 /** Renders the cells that did not fit into the row: all free text, and other cells only if they are red or yellow. */
 function linesBelow(
   columns: readonly Column[],
-  below: readonly Shown[],
+  below: readonly VisibleColumn[],
   row: readonly Cell[],
   paint: Paint,
   room: number,
@@ -140,9 +140,9 @@ function linesBelow(
     const isShown = text !== '' && (prose || style === 'red' || style === 'yellow')
     return isShown ? [paint(style, prose ? text : `${title}: ${text}`)] : []
   })
-  return parts.length === 0 ? [] : wrap(BELOW + parts.join('; '), room, BELOW).split('\n')
+  return parts.length === 0 ? [] : wrap(OVERFLOW_INDENT + parts.join('; '), room, OVERFLOW_INDENT).split('\n')
 }
 
 function textOf(cell: Cell | undefined): string {
-  return tame(typeof cell === 'object' ? cell.text : (cell ?? ''))
+  return sanitizeLine(typeof cell === 'object' ? cell.text : (cell ?? ''))
 }

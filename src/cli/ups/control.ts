@@ -10,7 +10,7 @@ export type TestOptions = { readonly deep?: boolean; readonly stop?: boolean; re
 
 /** The UPS driver can be slow to confirm a command. */
 const TIMEOUT_MS = 40_000
-const DEEP =
+const DEEP_TEST_WARNING =
   'A deep test drains the battery until it is low. Some UPSes report that like a power failure, which starts the shutdown plan. Reduce the load first if you can.'
 
 /** Implements `ups test`, which starts or stops a battery test with a command that the UPS supports. */
@@ -30,7 +30,7 @@ export async function testBattery(cli: Cli, ups: string | undefined, options: Te
     return fail(cli, { exit: 'no', sentence: `UPS ${which.name} does not support this test: ${knows}.` })
   }
   const isDeep = options.deep === true && options.stop !== true
-  const agreed = isDeep ? await confirm(cli, DEEP, options.yes === true) : { ok: true as const }
+  const agreed = isDeep ? await confirm(cli, DEEP_TEST_WARNING, options.yes === true) : { ok: true as const }
   if (!agreed.ok) return fail(cli, agreed)
   const done = await found.client.call('upsCommand', { body: { ups: which.name, command }, timeoutMs: TIMEOUT_MS })
   if (!done.ok) return fail(cli, done)

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { NO_UPS } from '../../api/words/ups.ts'
 import type { Situation } from '../../core/plan/situation.ts'
-import type { Forecast, Suppositions } from '../../core/plan/ups/types.ts'
+import type { Forecast, ForecastAssumptions } from '../../core/plan/ups/types.ts'
 import type { Result } from '../../core/result.ts'
 import type { PlanRisk } from '../../core/ups/risks.ts'
 import { durationOf } from '../arguments.ts'
@@ -10,15 +10,15 @@ import type { Client, CliFailure } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
 import { canvasOf } from '../text/canvas.ts'
 
-export type PlanOptions = SupposeOptions & { readonly json?: boolean }
+export type PlanOptions = AssumptionOptions & { readonly json?: boolean }
 
 /**
  * Implements `ups plan`, which runs the real decision code on the current or an exported situation and prints the
  * timeline.
  */
 export async function planPowerFailure(cli: Cli, given: string | undefined, supposed: PlanOptions): Promise<Exit> {
-  const { file, options } = given === undefined ? withoutFile(supposed) : { file: given, options: supposed }
-  const found = file === undefined ? await fromWatchdog(cli) : await situationInFile(file)
+  const { file, options } = given === undefined ? splitFileFromOptions(supposed) : { file: given, options: supposed }
+  const found = file === undefined ? await fetchSituation(cli) : await situationInFile(file)
   if (!found.ok) return fail(cli, found)
   const plan = await forecastOf(found.situation, options)
   if (!plan.ok) return fail(cli, plan)
@@ -32,17 +32,17 @@ export async function planPowerFailure(cli: Cli, given: string | undefined, supp
 }
 
 /** Recovers the file argument from `--ups rack now.json`, where the variadic option has consumed it. */
-function withoutFile(options: PlanOptions): { readonly file?: string; readonly options: PlanOptions } {
+function splitFileFromOptions(options: PlanOptions): { readonly file?: string; readonly options: PlanOptions } {
   const names = options.ups ?? []
   const last = names.at(-1)
   if (names.length < 2 || last === undefined || (last !== '-' && !existsSync(last))) return { options }
   return { file: last, options: { ...options, ups: names.slice(0, -1) } }
 }
 
-async function fromWatchdog(cli: Cli) {
+async function fetchSituation(cli: Cli) {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
-  return found.ok ? situationNow(found.client) : found
+  return found.ok ? exportSituation(found.client) : found
 }
 
 /** The timeout is long because the rehearsal may log in to every node and query every API. */
@@ -57,7 +57,7 @@ export async function rehearsePowerFailure(cli: Cli, options: PlanOptions): Prom
   if (!found.ok) return fail(cli, found)
   const rehearsed = await found.client.call('rehearseUps', { timeoutMs: REHEARSAL_TIMEOUT_MS })
   if (!rehearsed.ok) return fail(cli, rehearsed)
-  const now = await situationNow(found.client)
+  const now = await exportSituation(found.client)
   if (!now.ok) return fail(cli, now)
   const plan = await forecastOf(now.situation, options)
   if (!plan.ok) return fail(cli, plan)
@@ -83,10 +83,10 @@ export type PlanForecast = {
 }
 
 /** Simulates the plan in this process, so that it puts no load on the watchdog. */
-async function forecastOf({ state, at }: Situation, options: SupposeOptions): Promise<PlanForecast | CliFailure> {
+async function forecastOf({ state, at }: Situation, options: AssumptionOptions): Promise<PlanForecast | CliFailure> {
   const { ups } = state.policy
   if (ups === undefined) return { ok: false, exit: 'no', sentence: NO_UPS }
-  const given = await suppositionsOf(
+  const given = await parseAssumptions(
     options,
     ups.units.map(({ name }) => name),
   )
@@ -100,16 +100,16 @@ async function forecastOf({ state, at }: Situation, options: SupposeOptions): Pr
   return { ok: true, forecast, risks, exit: losesPower || risks.some(({ grave }) => grave) ? 'no' : 'ok' }
 }
 
-type SupposeOptions = {
+type AssumptionOptions = {
   readonly ups?: readonly string[]
   readonly mainsBackAfter?: string
   readonly runtime?: string
 }
 
 /** Fetches the current situation from the running watchdog. */
-async function situationNow(client: Client): Promise<Result<{ situation: Situation }, CliFailure>> {
+async function exportSituation(client: Client): Promise<Result<{ situation: Situation }, CliFailure>> {
   const reply = await client.call('export')
-  return reply.ok ? situationIn(reply.value, 'The watchdog’s export') : reply
+  return reply.ok ? validateSituation(reply.value, 'The watchdog’s export') : reply
 }
 
 /** Reads a situation from a file written by `state export`. */
@@ -117,14 +117,14 @@ async function situationInFile(file: string): Promise<Result<{ situation: Situat
   const { readFileSync } = await import('node:fs')
   const { decodeText } = await import('../../config/saved-text.ts')
   try {
-    return await situationIn(JSON.parse(decodeText(readFileSync(file === '-' ? 0 : file))), file)
+    return await validateSituation(JSON.parse(decodeText(readFileSync(file === '-' ? 0 : file))), file)
   } catch (error) {
     const why = (error as NodeJS.ErrnoException).code ?? (error instanceof Error ? error.message : String(error))
     return { ok: false, exit: 'no', sentence: `${file} cannot be read: ${why}.` }
   }
 }
 
-async function situationIn(value: unknown, what: string): Promise<Result<{ situation: Situation }, CliFailure>> {
+async function validateSituation(value: unknown, what: string): Promise<Result<{ situation: Situation }, CliFailure>> {
   const { parseSituation } = await import('../../api/situation.ts')
   const parsed = parseSituation(value)
   if (parsed.ok) return parsed
@@ -133,10 +133,10 @@ async function situationIn(value: unknown, what: string): Promise<Result<{ situa
 }
 
 /** Validates the options and converts them to the assumptions of the forecast. */
-async function suppositionsOf(
-  { ups, mainsBackAfter, runtime }: SupposeOptions,
+async function parseAssumptions(
+  { ups, mainsBackAfter, runtime }: AssumptionOptions,
   known: readonly string[],
-): Promise<Result<{ supposed: Suppositions }, CliFailure>> {
+): Promise<Result<{ supposed: ForecastAssumptions }, CliFailure>> {
   const strange = ups?.find((name) => !known.includes(name))
   if (strange !== undefined) {
     return { ok: false, exit: 'usage', sentence: `No UPS is called ${strange}. Configured: ${known.join(', ')}.` }

@@ -1,8 +1,8 @@
 import type { Path } from '../path.ts'
-import { nearest } from '../problems/nearest.ts'
+import { closestMatch } from '../problems/nearest.ts'
 
 /** A conflict between two parts of the configuration. `first` is the path of the other part. */
-export type Finding = {
+export type ConfigFinding = {
   readonly path: Path
   readonly first?: Path
   readonly message: string
@@ -15,13 +15,13 @@ export type Finding = {
  * Describes a reference to an unknown name. It suggests the closest match, or lists the known names and the section to
  * add it to.
  */
-export function unknownName(
+export function describeUnknownName(
   what: string,
   name: string,
   known: readonly string[],
   section: string,
-): Pick<Finding, 'message' | 'suggestion'> {
-  const suggestion = nearest(name, known)
+): Pick<ConfigFinding, 'message' | 'suggestion'> {
+  const suggestion = closestMatch(name, known)
   // A name that differs only in its number (pve3 next to pve1 and pve2) is a missing entry, not a typo.
   const isNumbered = suggestion?.replaceAll(/\d+/g, '') === name.replaceAll(/\d+/g, '')
   if (suggestion !== undefined && !isNumbered) return { message: `there is no ${what} called ${name}`, suggestion }

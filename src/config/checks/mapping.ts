@@ -1,40 +1,52 @@
-import { nearest } from '../problems/nearest.ts'
+import { closestMatch } from '../problems/nearest.ts'
 import type { Registries } from '../registry.ts'
-import { type Finding, unknownName } from './finding.ts'
-import type { Sketch, SketchDevice, SketchHost, SketchRef } from './sketch.ts'
+import { type ConfigFinding, describeUnknownName } from './finding.ts'
+import type { ConfigOutline, DeviceOutline, HostOutline, OutletReference } from './sketch.ts'
 
 /** Checks the mapping of hosts to outlets. A mistake in it would cut the power of the wrong machine. */
-export function mappingFindings(sketch: Sketch, registries: Registries): Finding[] {
+export function mappingFindings(sketch: ConfigOutline, registries: Registries): ConfigFinding[] {
   // If several devices share a name, the first one wins. Another check reports the duplicate.
   const devices = new Map(sketch.devices.toReversed().map((device) => [device.name, device]))
   return [
     ...sketch.hosts.flatMap((host) =>
       [...host.power, ...host.fallback].flatMap((ref) => {
         const device = devices.get(ref.device)
-        return device === undefined ? [unknownDevice(ref, sketch.devices)] : badRef(ref, host, device, registries)
+        return device === undefined
+          ? [unknownDevice(ref, sketch.devices)]
+          : checkOutletRef(ref, host, device, registries)
       }),
     ),
     ...sharedOutlets(sketch),
-    ...sketch.hosts.flatMap(fallbackAlone),
+    ...sketch.hosts.flatMap(checkFallbackWithoutPower),
   ]
 }
 
-function badRef(ref: SketchRef, host: SketchHost, device: SketchDevice, registries: Registries): Finding[] {
+function checkOutletRef(
+  ref: OutletReference,
+  host: HostOutline,
+  device: DeviceOutline,
+  registries: Registries,
+): ConfigFinding[] {
   const protectedEntry = device.outlets.find((entry) => entry.outlet === ref.outlet && entry.protected)
   if (protectedEntry !== undefined) {
     const who = host.name ?? 'this host'
     const message = `${who} is mapped to outlet ${ref.outlet} of ${ref.device}, which is protected and never switched automatically; remove \`power\` to only monitor the host`
     return [{ path: [...ref.path, 'outlet'], first: [...protectedEntry.path, 'protected'], message }]
   }
-  return addressing(ref, host, device, registries)
+  return checkAddressing(ref, host, device, registries)
 }
 
-function unknownDevice(ref: SketchRef, devices: readonly SketchDevice[]): Finding {
+function unknownDevice(ref: OutletReference, devices: readonly DeviceOutline[]): ConfigFinding {
   const names = devices.flatMap(({ name }) => name ?? [])
-  return { path: [...ref.path, 'device'], ...unknownName('power device', ref.device, names, 'powerDevices') }
+  return { path: [...ref.path, 'device'], ...describeUnknownName('power device', ref.device, names, 'powerDevices') }
 }
 
-function addressing(ref: SketchRef, host: SketchHost, device: SketchDevice, { drivers }: Registries): Finding[] {
+function checkAddressing(
+  ref: OutletReference,
+  host: HostOutline,
+  device: DeviceOutline,
+  { drivers }: Registries,
+): ConfigFinding[] {
   const declared: Registries['drivers'][string] | undefined =
     device.driver !== undefined && Object.hasOwn(drivers, device.driver) ? drivers[device.driver] : undefined
   if (declared === undefined) return []
@@ -53,13 +65,13 @@ function addressing(ref: SketchRef, host: SketchHost, device: SketchDevice, { dr
     return [{ path: at, message: `${ref.device} is a single switch without outlets; remove \`outlet\`` }]
   }
   if (names === undefined || names.includes(ref.outlet)) return []
-  const suggestion = nearest(ref.outlet, names)
+  const suggestion = closestMatch(ref.outlet, names)
   const message = `${ref.device} has no outlet ${ref.outlet}${suggestion === undefined ? ` (known: ${names.slice(0, 10).join(', ')})` : ''}`
   return [{ path: at, message, suggestion }]
 }
 
-function sharedOutlets({ hosts }: Sketch): Finding[] {
-  const seen = new Map<string, { readonly host: SketchHost; readonly ref: SketchRef }>()
+function sharedOutlets({ hosts }: ConfigOutline): ConfigFinding[] {
+  const seen = new Map<string, { readonly host: HostOutline; readonly ref: OutletReference }>()
   return hosts.flatMap((host) =>
     [...host.power, ...host.fallback].flatMap((ref) => {
       const key = JSON.stringify([ref.device, ref.outlet])
@@ -78,7 +90,7 @@ function sharedOutlets({ hosts }: Sketch): Finding[] {
   )
 }
 
-function fallbackAlone({ power, fallback, path, name }: SketchHost): Finding[] {
+function checkFallbackWithoutPower({ power, fallback, path, name }: HostOutline): ConfigFinding[] {
   if (fallback.length === 0 || power.length > 0) return []
   return [
     {

@@ -1,22 +1,22 @@
-import { type Finding, unknownName } from './finding.ts'
-import type { Named, Sketch, SketchName } from './sketch.ts'
+import { type ConfigFinding, describeUnknownName } from './finding.ts'
+import type { ConfigOutline, NamedEntry, NameReference } from './sketch.ts'
 
 /** Finds names that are defined more than once. */
-export function duplicateNames(sketch: Sketch): Finding[] {
+export function duplicateNames(sketch: ConfigOutline): ConfigFinding[] {
   return [
-    ...repeated(sketch.hosts, 'host'),
-    ...repeated(sketch.devices, 'power device'),
-    ...repeated(sketch.references, 'reference'),
-    ...repeated(sketch.channels, 'channel'),
-    ...repeated(sketch.receivers, 'receiver'),
-    ...repeated(sketch.heartbeats, 'heartbeat'),
-    ...repeated(sketch.proxmox, 'Proxmox cluster', 'cluster'),
-    ...repeated(sketch.expectations, 'sender'),
+    ...findDuplicateNames(sketch.hosts, 'host'),
+    ...findDuplicateNames(sketch.devices, 'power device'),
+    ...findDuplicateNames(sketch.references, 'reference'),
+    ...findDuplicateNames(sketch.channels, 'channel'),
+    ...findDuplicateNames(sketch.receivers, 'receiver'),
+    ...findDuplicateNames(sketch.heartbeats, 'heartbeat'),
+    ...findDuplicateNames(sketch.proxmox, 'Proxmox cluster', 'cluster'),
+    ...findDuplicateNames(sketch.expectations, 'sender'),
     // Addresses under `deadman.probe` become monitored hosts, so their names must not clash with those of other hosts.
-    ...repeated([...sketch.hosts, ...sketch.outside], 'host').filter(({ path }) => path[0] === 'deadman'),
-    ...sharedWithHosts(sketch),
+    ...findDuplicateNames([...sketch.hosts, ...sketch.outside], 'host').filter(({ path }) => path[0] === 'deadman'),
+    ...referencesNamedLikeHosts(sketch),
     ...sketch.devices.flatMap((device) =>
-      twice(
+      findDuplicateKeys(
         device.outlets.map(({ outlet, path }) => ({ key: outlet, path })),
         (outlet) => `outlet ${outlet} of ${device.name ?? 'this device'} is listed twice`,
         'outlet',
@@ -25,13 +25,13 @@ export function duplicateNames(sketch: Sketch): Finding[] {
   ]
 }
 
-function repeated(entries: readonly Named[], what: string, field = 'name'): Finding[] {
+function findDuplicateNames(entries: readonly NamedEntry[], what: string, field = 'name'): ConfigFinding[] {
   const named = entries.flatMap(({ name, path }) => (name === undefined ? [] : [{ key: name, path }]))
-  return twice(named, (name) => `there are two ${what}s called ${name}`, field)
+  return findDuplicateKeys(named, (name) => `there are two ${what}s called ${name}`, field)
 }
 
 /** Events and evidence identify both hosts and references by name, so the two must not share one. */
-function sharedWithHosts({ hosts, references }: Sketch): Finding[] {
+function referencesNamedLikeHosts({ hosts, references }: ConfigOutline): ConfigFinding[] {
   return references.flatMap(({ name, path }) => {
     const host = hosts.find((other) => other.name === name)
     if (name === undefined || host === undefined) return []
@@ -40,12 +40,12 @@ function sharedWithHosts({ hosts, references }: Sketch): Finding[] {
   })
 }
 
-function twice(
-  entries: readonly { readonly key: string; readonly path: Finding['path'] }[],
+function findDuplicateKeys(
+  entries: readonly { readonly key: string; readonly path: ConfigFinding['path'] }[],
   message: (key: string) => string,
   field: string,
-): Finding[] {
-  const seen = new Map<string, Finding['path']>()
+): ConfigFinding[] {
+  const seen = new Map<string, ConfigFinding['path']>()
   return entries.flatMap(({ key, path }) => {
     const at = [...path, field]
     const first = seen.get(key)
@@ -56,25 +56,30 @@ function twice(
 }
 
 /** Finds references to channels and receivers that do not exist. */
-export function unknownAlertingNames({ channels, receivers, chains, routed }: Sketch): Finding[] {
+export function unknownAlertingNames({ channels, receivers, chains, routed }: ConfigOutline): ConfigFinding[] {
   const channelNames = channels.flatMap(({ name }) => name ?? [])
   const receiverNames = receivers.flatMap(({ name }) => name ?? [])
   return [
-    ...unknown(chains, channelNames, 'channel', 'channels'),
-    ...unknown(routed, receiverNames, 'receiver', 'alerts.receivers'),
+    ...findUnknownNames(chains, channelNames, 'channel', 'channels'),
+    ...findUnknownNames(routed, receiverNames, 'receiver', 'alerts.receivers'),
   ]
 }
 
-function unknown(used: readonly SketchName[], known: readonly string[], what: string, section: string): Finding[] {
+function findUnknownNames(
+  used: readonly NameReference[],
+  known: readonly string[],
+  what: string,
+  section: string,
+): ConfigFinding[] {
   return used
     .filter(({ name }) => !known.includes(name))
-    .map(({ name, path }) => ({ path, ...unknownName(what, name, known, section) }))
+    .map(({ name, path }) => ({ path, ...describeUnknownName(what, name, known, section) }))
 }
 
 /** Finds Proxmox clusters that no host belongs to. This usually means that the cluster name is misspelled. */
-export function clustersWithoutHosts({ proxmox, clusters, hosts }: Sketch): Finding[] {
+export function clustersWithoutHosts({ proxmox, clusters, hosts }: ConfigOutline): ConfigFinding[] {
   if (hosts.length === 0) return []
-  return proxmox.flatMap(({ name, path }): Finding[] => {
+  return proxmox.flatMap(({ name, path }): ConfigFinding[] => {
     if (name === undefined || clusters.includes(name)) return []
     const known = [...new Set(clusters)].join(', ')
     const message = `no host is in a cluster called ${name} (known: ${known}); add \`cluster: ${name}\` to its nodes under \`hosts\``

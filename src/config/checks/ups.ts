@@ -1,33 +1,33 @@
 import type { ParsedFile } from '../schema/configuration.ts'
-import { type Finding, unknownName } from './finding.ts'
+import { type ConfigFinding, describeUnknownName } from './finding.ts'
 
 /** Checks the `ups` section for unknown names, hosts listed in two stages, and stages that are out of order. */
-export function upsFindings(parsed: ParsedFile): Finding[] {
+export function upsFindings(parsed: ParsedFile): ConfigFinding[] {
   const { ups, hosts } = parsed
   const units = ups.units.map(({ name }) => name)
   const fed = ups.hosts.map(({ host }) => host)
   const known = hosts.map(({ name }) => name)
   return [
-    ...repeated(units, 'units', 'name', (name) => `there are two UPSes called ${name}`),
-    ...repeated(fed, 'hosts', 'host', (name) => `${name} is listed twice`),
+    ...findDuplicates(units, 'units', 'name', (name) => `there are two UPSes called ${name}`),
+    ...findDuplicates(fed, 'hosts', 'host', (name) => `${name} is listed twice`),
     ...ups.hosts.flatMap(({ host, units: own }, index) => [
-      ...unknown(host, known, 'host', ['ups', 'hosts', index, 'host']),
-      ...own.flatMap((unit, at) => unknown(unit, units, 'UPS', ['ups', 'hosts', index, 'units', at])),
+      ...checkKnownName(host, known, 'host', ['ups', 'hosts', index, 'host']),
+      ...own.flatMap((unit, at) => checkKnownName(unit, units, 'UPS', ['ups', 'hosts', index, 'units', at])),
     ]),
-    ...ups.primary.flatMap((host, index) => unknown(host, fed, 'UPS-powered host', ['ups', 'primary', index])),
+    ...ups.primary.flatMap((host, index) => checkKnownName(host, fed, 'UPS-powered host', ['ups', 'primary', index])),
     ...stageFindings(parsed, fed),
   ]
 }
 
-function stageFindings({ ups }: ParsedFile, fed: readonly string[]): Finding[] {
-  const findings: Finding[] = []
+function stageFindings({ ups }: ParsedFile, fed: readonly string[]): ConfigFinding[] {
+  const findings: ConfigFinding[] = []
   const seen = new Map<string, string>()
   const key = ups.phases === undefined ? 'stages' : 'phases'
   let lastMs = 0
   for (const [index, { name, hosts, afterMs }] of (ups[key] ?? []).entries()) {
     for (const [at, host] of hosts.entries()) {
       const path = ['ups', key, index, 'hosts', at]
-      findings.push(...unknown(host, fed, 'UPS-powered host', path))
+      findings.push(...checkKnownName(host, fed, 'UPS-powered host', path))
       const first = seen.get(host)
       if (first !== undefined) findings.push({ path, message: `${host} is already in stage ${first}`, value: host })
       else seen.set(host, name)
@@ -43,17 +43,22 @@ function stageFindings({ ups }: ParsedFile, fed: readonly string[]): Finding[] {
 /** The section that defines each kind of name. */
 const SECTIONS = { host: 'hosts', UPS: 'ups.units', 'UPS-powered host': 'ups.hosts' } as const
 
-function unknown(
+function checkKnownName(
   name: string,
   known: readonly string[],
   what: keyof typeof SECTIONS,
-  path: Finding['path'],
-): Finding[] {
-  return known.includes(name) ? [] : [{ path, ...unknownName(what, name, known, SECTIONS[what]) }]
+  path: ConfigFinding['path'],
+): ConfigFinding[] {
+  return known.includes(name) ? [] : [{ path, ...describeUnknownName(what, name, known, SECTIONS[what]) }]
 }
 
-function repeated(names: readonly string[], list: string, field: string, say: (name: string) => string): Finding[] {
-  return names.flatMap((name, index): Finding[] => {
+function findDuplicates(
+  names: readonly string[],
+  list: string,
+  field: string,
+  say: (name: string) => string,
+): ConfigFinding[] {
+  return names.flatMap((name, index): ConfigFinding[] => {
     const first = names.indexOf(name)
     if (first === index) return []
     const place = (at: number) => ['ups', list, at, field]

@@ -1,11 +1,11 @@
 import { isIP } from 'node:net'
-import { addressMeant, nameMeant } from '../problems/written-otherwise.ts'
-import { plainWord } from '../slips/as-seen.ts'
+import { extractAddress, suggestName } from '../problems/written-otherwise.ts'
+import { normalizeWord } from '../slips/as-seen.ts'
 import { entryName, isNetworkAddress } from '../values.ts'
 
 export type ListedHost = { readonly name: string; readonly address: string; readonly outlet?: string }
 
-export type ReadHosts = { readonly hosts: readonly ListedHost[]; readonly problems: readonly HostsProblem[] }
+export type ParsedHosts = { readonly hosts: readonly ListedHost[]; readonly problems: readonly HostsProblem[] }
 export type HostsProblem = { readonly message: string; readonly value: string }
 
 const ENTRY = /^(?<name>[^=\s]+)\s*=\s*(?:\[(?<bracketed>[^\]]*)\]|(?<bare>[^@\s]+))(?:@(?<outlet>.*))?$/
@@ -15,12 +15,12 @@ const ENTRY = /^(?<name>[^=\s]+)\s*=\s*(?:\[(?<bracketed>[^\]]*)\]|(?<bare>[^@\s
  * reports all problems at once. A host without an outlet is only monitored. IPv6 addresses go in brackets:
  * `pve2=[fd00::2]@1`.
  */
-export function readHostsVariable(text: string): ReadHosts {
+export function readHostsVariable(text: string): ParsedHosts {
   const hosts: ListedHost[] = []
   const problems: HostsProblem[] = []
   // Generated lists often end with a comma.
-  const entries = plainWord(text).replace(/,\s*$/, '').split(',')
-  for (const entry of entries.map(plainWord)) {
+  const entries = normalizeWord(text).replace(/,\s*$/, '').split(',')
+  for (const entry of entries.map(normalizeWord)) {
     const read = readEntry(entry)
     if (typeof read === 'string') problems.push({ message: read, value: entry === '' ? '""' : entry })
     else hosts.push(read)
@@ -29,12 +29,12 @@ export function readHostsVariable(text: string): ReadHosts {
 }
 
 function readEntry(written: string): ListedHost | string {
-  const read = entryIn(written)
-  const meant = typeof read === 'string' ? entryMeant(written) : undefined
+  const read = parseEntry(written)
+  const meant = typeof read === 'string' ? correctedEntry(written) : undefined
   return typeof read !== 'string' || meant === undefined ? read : `${read}; write ${meant}`
 }
 
-function entryIn(entry: string): ListedHost | string {
+function parseEntry(entry: string): ListedHost | string {
   const groups = ENTRY.exec(entry)?.groups
   if (groups === undefined) return 'NAME=ADDRESS@OUTLET is expected, with commas between the hosts'
   const { name = '', bracketed, bare, outlet } = groups
@@ -48,9 +48,9 @@ function entryIn(entry: string): ListedHost | string {
 }
 
 /** Returns a corrected form of a malformed entry, or undefined if it has no usable name and address. */
-function entryMeant(entry: string): string | undefined {
+function correctedEntry(entry: string): string | undefined {
   const [, name = '', written = '', outlet = ''] = /^([^=:]+)[=:]\s*([^@]+)(@\s*\d{1,5})?$/.exec(entry) ?? []
-  const address = addressMeant(written.trim())?.address ?? written.trim()
-  const meant = `${nameMeant(name)}=${isIP(address) === 6 ? `[${address}]` : address}${outlet.replace(/\s/g, '')}`
-  return typeof entryIn(meant) === 'string' ? undefined : meant
+  const address = extractAddress(written.trim())?.address ?? written.trim()
+  const meant = `${suggestName(name)}=${isIP(address) === 6 ? `[${address}]` : address}${outlet.replace(/\s/g, '')}`
+  return typeof parseEntry(meant) === 'string' ? undefined : meant
 }

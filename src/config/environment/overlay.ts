@@ -2,23 +2,23 @@ import { isRecord } from '../../core/json.ts'
 import { listOf } from '../path.ts'
 import type { Problem, Warning } from '../problem.ts'
 import { ENVIRONMENT, Origins } from '../problems/origins.ts'
-import { clearDuration } from '../problems/shown-value.ts'
+import { normalizeDuration } from '../problems/shown-value.ts'
 import { PLACEHOLDER } from '../secret.ts'
-import { plainWord } from '../slips/as-seen.ts'
+import { normalizeWord } from '../slips/as-seen.ts'
 import { parseDuration } from '../values.ts'
 import { readHostsVariable } from './hosts-variable.ts'
 import {
   type Environment,
   givenVariables,
+  readVariable,
   STATE_DIRECTORY_VARIABLE,
   VARIABLES,
   type VariableName,
-  variable,
 } from './variables.ts'
 
 type Settings = Record<string, unknown>
 
-export type Overlaid = {
+export type OverlayResult = {
   readonly data: unknown
   readonly origins: Origins
   readonly problems: readonly Problem[]
@@ -27,14 +27,14 @@ export type Overlaid = {
 
 const KASA_KEYS = { KASA_IP: 'address', KASA_USERNAME: 'username', KASA_PASSWORD: 'password' } as const
 const KASA_VARIABLES = Object.keys(KASA_KEYS) as (keyof typeof KASA_KEYS)[]
-const STRIP = 'strip'
+const DEFAULT_STRIP_NAME = 'strip'
 
 /**
  * Applies the environment variables on top of the data from the file. If `data` is undefined, there is no file and the
  * environment must be complete. The result is validated like a file, and `origins` records which variable set which
  * value.
  */
-export function overlayEnvironment(data: unknown, env: Environment): Overlaid {
+export function overlayEnvironment(data: unknown, env: Environment): OverlayResult {
   const overlay = new Overlay(data, env)
   const given = givenVariables(env)
   if (data !== undefined && !isRecord(data)) return overlay.result(data)
@@ -50,18 +50,18 @@ export function overlayEnvironment(data: unknown, env: Environment): Overlaid {
 class Overlay {
   readonly root: Settings
   readonly #env: Environment
-  readonly #alone: boolean
+  readonly #hasNoFile: boolean
   readonly #origins = new Origins()
   readonly #problems: Problem[] = []
   readonly #warnings: Warning[] = []
 
   constructor(data: unknown, env: Environment) {
     this.root = isRecord(data) ? { ...data } : {}
-    this.#alone = data === undefined
+    this.#hasNoFile = data === undefined
     this.#env = env
   }
 
-  result(data: unknown): Overlaid {
+  result(data: unknown): OverlayResult {
     return { data, origins: this.#origins, problems: this.#problems, warnings: this.#warnings }
   }
 
@@ -69,7 +69,7 @@ class Overlay {
   standAlone(given: readonly VariableName[]): void {
     // The schema validates the mode later. MODE is ignored when there is a file, because such a common name may belong
     // to another program.
-    const mode = variable(this.#env, 'MODE')
+    const mode = readVariable(this.#env, 'MODE')
     this.root.mode = mode ?? 'act'
     this.#origins.set(['mode'], mode === undefined ? ENVIRONMENT : 'MODE')
     if (given.length === 0) {
@@ -78,7 +78,7 @@ class Overlay {
       return
     }
     const missing = new Set<VariableName>()
-    const hosts = variable(this.#env, 'HOSTS')
+    const hosts = readVariable(this.#env, 'HOSTS')
     if (hosts === undefined) missing.add('HOSTS')
     const needsStrip = given.some((name) => name in KASA_KEYS) || (hosts?.includes('@') ?? false)
     for (const name of needsStrip ? KASA_VARIABLES : []) if (!given.includes(name)) missing.add(name)
@@ -93,7 +93,7 @@ class Overlay {
    * Rejects placeholders left in a manifest, which would otherwise monitor no host or poll a strip that does not exist.
    */
   placeholders(given: readonly VariableName[]): void {
-    for (const name of given.filter((name) => variable(this.#env, name) === PLACEHOLDER)) {
+    for (const name of given.filter((name) => readVariable(this.#env, name) === PLACEHOLDER)) {
       const example = VARIABLES.find((known) => known.name === name)?.example ?? ''
       const suchAs = name === 'KASA_PASSWORD' ? '' : `, such as ${example}`
       this.#problem(name, `still holds the placeholder ${PLACEHOLDER}: put your own value there${suchAs}`)
@@ -102,14 +102,14 @@ class Overlay {
 
   numbers(): void {
     this.#set('CHECK_INTERVAL', 'rounds', 'interval', durationOf)
-    this.#set('FAILURE_THRESHOLD', 'rounds', 'failureThreshold', wholeOf)
+    this.#set('FAILURE_THRESHOLD', 'rounds', 'failureThreshold', parseWholeNumber)
     this.#set('BOOT_WAIT_TIME', 'recovery', 'offHold', durationOf)
-    this.#set('MAX_POWER_CYCLES', 'recovery', 'maxCyclesPerOutage', wholeOf)
-    this.#set('METRICS_PORT', 'http', 'port', wholeOf)
+    this.#set('MAX_POWER_CYCLES', 'recovery', 'maxCyclesPerOutage', parseWholeNumber)
+    this.#set('METRICS_PORT', 'http', 'port', parseWholeNumber)
   }
 
-  #set(name: VariableName, section: string, key: string, read: (text: string) => string | number | Refused): void {
-    const text = variable(this.#env, name)
+  #set(name: VariableName, section: string, key: string, read: (text: string) => string | number | InvalidValue): void {
+    const text = readVariable(this.#env, name)
     if (text === undefined) return
     const value = read(text)
     if (typeof value === 'object') {
@@ -128,7 +128,7 @@ class Overlay {
     const wanted = KASA_VARIABLES.filter((name) => given.includes(name))
     const devices = [...listOf(this.root.powerDevices)]
     const found = devices.flatMap((device, index) => (isRecord(device) && device.driver === 'kasa' ? [index] : []))
-    const nameAt = (index: number) => nameOf(devices[index], STRIP)
+    const nameAt = (index: number) => nameOf(devices[index], DEFAULT_STRIP_NAME)
     if (wanted.length > 0 && found.length > 1) {
       // The account variables may be set in the shell for `discover`, so only KASA_IP is ambiguous.
       const names = found.map(nameAt).join(', ')
@@ -143,27 +143,27 @@ class Overlay {
       this.root.powerDevices !== undefined && this.root.powerDevices !== null && !Array.isArray(this.root.powerDevices)
     if (wanted.length === 0 || broken) return found.length === 1 ? nameAt(found[0] as number) : undefined
     // The missing variables were already reported, and an incomplete device would report them again.
-    if (this.#alone && wanted.length < KASA_VARIABLES.length) return undefined
+    if (this.#hasNoFile && wanted.length < KASA_VARIABLES.length) return undefined
     const index = found[0] ?? devices.length
     if (found.length === 0) {
-      if (!this.#alone && !wanted.includes('KASA_IP')) return undefined
-      devices.push({ name: STRIP, driver: 'kasa' })
+      if (!this.#hasNoFile && !wanted.includes('KASA_IP')) return undefined
+      devices.push({ name: DEFAULT_STRIP_NAME, driver: 'kasa' })
       this.#origins.set(['powerDevices', index], wanted[0] as string)
     }
     const device = { ...(devices[index] as Settings) }
     // If the device in the file has no account, a lone username or password is assumed to be set for `discover`.
     const isUnbound = device.username === undefined && device.password === undefined && !wanted.includes('KASA_IP')
     for (const name of isUnbound && wanted.length === 1 ? [] : wanted) {
-      device[KASA_KEYS[name]] = name === 'KASA_PASSWORD' ? { env: name } : variable(this.#env, name)
+      device[KASA_KEYS[name]] = name === 'KASA_PASSWORD' ? { env: name } : readVariable(this.#env, name)
       this.#origins.set(['powerDevices', index, KASA_KEYS[name]], name)
     }
     devices[index] = device
     this.root.powerDevices = devices
-    return nameOf(device, STRIP)
+    return nameOf(device, DEFAULT_STRIP_NAME)
   }
 
   hosts(device: string | undefined): void {
-    const text = variable(this.#env, 'HOSTS')
+    const text = readVariable(this.#env, 'HOSTS')
     if (text === undefined || text === PLACEHOLDER) return
     const read = readHostsVariable(text)
     for (const { message, value } of read.problems) this.#problem('HOSTS', message, value)
@@ -175,23 +175,23 @@ class Overlay {
     this.root.hosts = read.hosts.map(({ name, address, outlet }) => {
       return outlet === undefined
         ? { name, address }
-        : { name, address, power: [{ device: device ?? STRIP, outlet: Number(outlet) }] }
+        : { name, address, power: [{ device: device ?? DEFAULT_STRIP_NAME, outlet: Number(outlet) }] }
     })
     this.#origins.set(['hosts'], 'HOSTS')
     const mapped = read.hosts.find((host) => host.outlet !== undefined)
     const severalReported = this.#problems.some((problem) => problem.path.startsWith('KASA_'))
-    if (mapped !== undefined && device === undefined && !this.#alone && !severalReported) {
+    if (mapped !== undefined && device === undefined && !this.#hasNoFile && !severalReported) {
       const message = `${mapped.name} is on outlet ${mapped.outlet}, but the file does not have exactly one kasa device; set KASA_IP or give the hosts in the file`
       this.#problem('HOSTS', message)
       this.root.hosts = []
     }
-    if (this.#alone && device === undefined)
+    if (this.#hasNoFile && device === undefined)
       this.root.hosts = read.hosts.map(({ name, address }) => ({ name, address }))
   }
 
   stateDirectory(): void {
     // systemd passes a list if the unit names several directories. The first one is used.
-    const directory = variable(this.#env, STATE_DIRECTORY_VARIABLE)?.split(':')[0]
+    const directory = readVariable(this.#env, STATE_DIRECTORY_VARIABLE)?.split(':')[0]
     if (directory === undefined || directory === '' || (this.root.stateDirectory ?? null) !== null) return
     this.root.stateDirectory = directory
     this.#origins.set(['stateDirectory'], STATE_DIRECTORY_VARIABLE)
@@ -212,17 +212,17 @@ function nameOf(entry: unknown, otherwise: string): string {
   return isRecord(entry) && typeof entry.name === 'string' ? entry.name : otherwise
 }
 
-type Refused = { readonly message: string }
+type InvalidValue = { readonly message: string }
 
-function wholeOf(text: string): number | Refused {
-  const word = plainWord(text)
+function parseWholeNumber(text: string): number | InvalidValue {
+  const word = normalizeWord(text)
   return /^\d{1,9}$/.test(word) ? Number(word) : { message: 'a whole number is expected' }
 }
 
 /** Accepts a plain number of seconds or a duration. */
-function durationOf(text: string): string | Refused {
-  const word = plainWord(text)
+function durationOf(text: string): string | InvalidValue {
+  const word = normalizeWord(text)
   if (/^\d{1,9}$/.test(word)) return `${word}s`
   if (parseDuration(word) !== undefined) return word
-  return clearDuration(word) ?? { message: 'seconds (30) or a duration (30s, 10m) are expected' }
+  return normalizeDuration(word) ?? { message: 'seconds (30) or a duration (30s, 10m) are expected' }
 }

@@ -79,7 +79,7 @@ export const STATE_DIRECTORY_VARIABLE = 'STATE_DIRECTORY'
  * and Docker's --env-file), quotes (left by Docker) and Windows line endings. Do not use it for passwords, which may
  * contain any of these.
  */
-export function variable(env: Environment, name: string): string | undefined {
+export function readVariable(env: Environment, name: string): string | undefined {
   const value = env[name]
     ?.replace(/\s#\s.*$/s, '')
     .trim()
@@ -90,5 +90,5 @@ export function variable(env: Environment, name: string): string | undefined {
 
 /** Returns the configuration variables that are set. MODE is excluded because it may be set for another program. */
 export function givenVariables(env: Environment): VariableName[] {
-  return VARIABLES.map(({ name }) => name).filter((name) => name !== 'MODE' && variable(env, name) !== undefined)
+  return VARIABLES.map(({ name }) => name).filter((name) => name !== 'MODE' && readVariable(env, name) !== undefined)
 }

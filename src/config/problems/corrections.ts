@@ -1,9 +1,9 @@
 import type { z } from 'zod'
 import { isRecord } from '../../core/json.ts'
 import { type Path, valueAt } from '../path.ts'
-import { plainWord } from '../slips/as-seen.ts'
+import { normalizeWord } from '../slips/as-seen.ts'
 import { DURATION_EXPECTED, VARIABLE_EXPECTED } from '../values.ts'
-import { clearDuration, nearestBoolean } from './shown-value.ts'
+import { nearestBoolean, normalizeDuration } from './shown-value.ts'
 
 type Issue = z.core.$ZodIssue
 
@@ -12,7 +12,7 @@ type Issue = z.core.$ZodIssue
  * typographic quotes. Returns undefined if there is nothing to correct. Accepted values are never touched, so no valid
  * file changes its meaning.
  */
-export function corrected(data: unknown, issues: readonly Issue[]): unknown {
+export function applyCorrections(data: unknown, issues: readonly Issue[]): unknown {
   let result = data
   for (const { path, value } of issues.flatMap((issue) => corrections(issue, [], data))) {
     result = withValue(result, path, value)
@@ -31,13 +31,13 @@ function corrections(issue: Issue, base: Path, data: unknown): Correction[] {
   }
   if (typeof given !== 'string') return []
   // Outlet names come from the device and may contain any character, so they are only trimmed.
-  const value = path.at(-1) === 'outlet' ? given.trim() : meant(given, issue)
+  const value = path.at(-1) === 'outlet' ? given.trim() : correctedValue(given, issue)
   return value === undefined || value === given ? [] : [{ path, value }]
 }
 
-function meant(given: string, issue: Issue): unknown {
-  const word = plainWord(given)
-  if (issue.message === DURATION_EXPECTED) return clearDuration(word)
+function correctedValue(given: string, issue: Issue): unknown {
+  const word = normalizeWord(given)
+  if (issue.message === DURATION_EXPECTED) return normalizeDuration(word)
   if (issue.message === VARIABLE_EXPECTED) return word.replace(/^\$(?:\{(\w+)\}|(\w+))$/, '$1$2')
   if (issue.code === 'invalid_type') {
     if (issue.expected === 'boolean') return booleanOf(word)

@@ -3,22 +3,22 @@ import { isRecord } from '../../core/json.ts'
 import { type JsonSchema, keysAt, sectionsWith } from '../json-schema.ts'
 import { formatPath, type Path, valueAt } from '../path.ts'
 import type { Problem } from '../problem.ts'
-import { AN_ADDRESS, DURATION_EXPECTED, SECRET_EXPECTED } from '../values.ts'
-import { hostWritten, lineInstead, probeWritten } from './instead.ts'
-import { nearest } from './nearest.ts'
-import { type Places, problemAt } from './origins.ts'
-import { NO_FORM_FITS, oneOf } from './sentences.ts'
+import { ADDRESS_EXPECTED_PREFIX, DURATION_EXPECTED, SECRET_EXPECTED } from '../values.ts'
+import { suggestHostEntry, suggestLines, suggestProbeEntry } from './instead.ts'
+import { closestMatch } from './nearest.ts'
+import { problemAt, type ValueSources } from './origins.ts'
+import { NO_MATCHING_FORMAT, oneOf } from './sentences.ts'
 import { mayBeSecret, shownValue } from './shown-value.ts'
-import { asLine, secretMeant } from './written-otherwise.ts'
+import { intendedSecret, yamlLine } from './written-otherwise.ts'
 
 type Issue = z.core.$ZodIssue
-export type Context = { readonly data: unknown; readonly places: Places; readonly schema: () => JsonSchema }
+export type IssueContext = { readonly data: unknown; readonly places: ValueSources; readonly schema: () => JsonSchema }
 
 /** Converts schema issues into problems with positions, values and suggestions. */
 export function issueProblems(
   issues: readonly Issue[],
   data: unknown,
-  places: Places,
+  places: ValueSources,
   schema: () => JsonSchema,
 ): Problem[] {
   const context = { data, places, schema }
@@ -29,49 +29,50 @@ export function issueProblems(
   return relevant.flatMap((issue) => translate(issue, [], context))
 }
 
-function translate(issue: Issue, base: Path, context: Context): Problem[] {
+function translate(issue: Issue, base: Path, context: IssueContext): Problem[] {
   const path = [...base, ...(issue.path as Path)]
-  const probe = probeWritten(path, context)
+  const probe = suggestProbeEntry(path, context)
   if (probe !== undefined) {
     const message = 'a probe is the name of its kind, or a map of that name to its settings'
     return [problemOf(message, probe.path, context, { instead: [probe.line], showShape: false })]
   }
-  const host = hostWritten(path, context)
+  const host = suggestHostEntry(path, context)
   if (host !== undefined) {
     const message = 'each entry needs a `name` key, followed by its settings'
     return [problemOf(message, host.path, context, { instead: host.lines, showShape: false })]
   }
-  const written = misspelt(path, context)
+  const written = findMisspelledKey(path, context)
   // If the kind of an entry is unknown, the schema does not check its other keys, so the typo is reported here.
   if (written !== undefined) return 'discriminator' in issue ? [unknownKey(written, path.slice(0, -1), context)] : []
   if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKey(key, path, context))
   if (issue.code === 'invalid_union') {
     if ('discriminator' in issue) return [unknownVariant(issue, path, context)]
-    if (issue.message === NO_FORM_FITS) return closestForm(issue.errors, path, context)
+    if (issue.message === NO_MATCHING_FORMAT) return closestAlternativeProblems(issue.errors, path, context)
   }
   return [plainProblem(issue, path, context)]
 }
 
 /** Returns the key that is a misspelling of the one at `path`. The typo is then reported instead of a missing key. */
-function misspelt(path: Path, context: Context): string | undefined {
+function findMisspelledKey(path: Path, context: IssueContext): string | undefined {
   const [map, key] = [valueAt(context.data, path.slice(0, -1)), path.at(-1)]
   if (!isRecord(map) || typeof key !== 'string' || Object.hasOwn(map, key)) return undefined
   const known = keysAt(context.schema(), context.data, path.slice(0, -1))
-  return Object.keys(map).find((one) => !known.includes(one) && keyMeant(one, known, map) === key)
+  return Object.keys(map).find((one) => !known.includes(one) && suggestKey(one, known, map) === key)
 }
 
 /** Returns the known key that was probably intended by a typo such as `nam` or `name pve1`. */
-function keyMeant(key: string, known: readonly string[], map: unknown): string | undefined {
-  const [, word = ''] = TORN_KEY.exec(key) ?? []
+function suggestKey(key: string, known: readonly string[], map: unknown): string | undefined {
+  const [, word = ''] = KEY_WITHOUT_COLON.exec(key) ?? []
   if (known.includes(word)) return word
-  const others = OTHER_KEYS.find(([words]) => words.test(key.replaceAll(/[-_ ]/g, '')))?.[1]
+  const others = KEY_SYNONYMS.find(([words]) => words.test(key.replaceAll(/[-_ ]/g, '')))?.[1]
   return (
-    others?.find((one) => known.includes(one) && !(isRecord(map) && Object.hasOwn(map, one))) ?? nearest(key, known)
+    others?.find((one) => known.includes(one) && !(isRecord(map) && Object.hasOwn(map, one))) ??
+    closestMatch(key, known)
   )
 }
 
 /** Key names used by other programs, each mapped to our keys with the most likely one first. */
-const OTHER_KEYS: readonly [RegExp, readonly string[]][] = [
+const KEY_SYNONYMS: readonly [RegExp, readonly string[]][] = [
   [/^(?:host|hostname|fqdn|node)$/i, ['name', 'address', 'server']],
   [/^(?:ip|ipv4|ipv6|ipaddress|addr|url|target)$/i, ['address', 'server']],
   [/^(?:user|login|email|account)$/i, ['username']],
@@ -84,12 +85,16 @@ const OTHER_KEYS: readonly [RegExp, readonly string[]][] = [
   [/^(?:id|title|label|alias)$/i, ['name']],
 ]
 
-const TORN_KEY = /^([A-Za-z]+)[ =:]+([^\s[\]{}][^[\]{}]*)$/
+const KEY_WITHOUT_COLON = /^([A-Za-z]+)[ =:]+([^\s[\]{}][^[\]{}]*)$/
 
 /**
  * Reports the errors of the union member whose type (string or map) matches the value, since those are the useful ones.
  */
-function closestForm(forms: readonly (readonly Issue[])[], path: Path, context: Context): Problem[] {
+function closestAlternativeProblems(
+  forms: readonly (readonly Issue[])[],
+  path: Path,
+  context: IssueContext,
+): Problem[] {
   const value = valueAt(context.data, path)
   const isText = typeof value === 'string'
   const isOtherKind = (issue: Issue) =>
@@ -97,15 +102,15 @@ function closestForm(forms: readonly (readonly Issue[])[], path: Path, context: 
   const written = forms.find((issues) => !issues.some(isOtherKind))
   if (written !== undefined && value !== null) return written.flatMap((issue) => translate(issue, path, context))
   const messages = new Set(forms.flat().map((issue) => issue.message.replace(/ is expected$/, '')))
-  messages.delete(NO_FORM_FITS)
-  const message = messages.size === 0 ? NO_FORM_FITS : `${[...messages].join(' or ')} is expected`
+  messages.delete(NO_MATCHING_FORMAT)
+  const message = messages.size === 0 ? NO_MATCHING_FORMAT : `${[...messages].join(' or ')} is expected`
   return [problemOf(message, path, context)]
 }
 
-function unknownKey(key: string, path: Path, context: Context): Problem {
+function unknownKey(key: string, path: Path, context: IssueContext): Problem {
   const candidates = keysAt(context.schema(), context.data, path)
   const inProbes = path.at(-2) === 'probes'
-  const [, word = '', value] = TORN_KEY.exec(key) ?? []
+  const [, word = '', value] = KEY_WITHOUT_COLON.exec(key) ?? []
   if (candidates.includes(word)) {
     const instead = mayBeSecret([...path, word]) ? {} : { instead: [`${word}: ${value}`] }
     return problemAt(context.places, [...path, word], {
@@ -113,7 +118,7 @@ function unknownKey(key: string, path: Path, context: Context): Problem {
       ...instead,
     })
   }
-  const suggestion = keyMeant(key, candidates, valueAt(context.data, path))
+  const suggestion = suggestKey(key, candidates, valueAt(context.data, path))
   const home = suggestion === undefined ? sectionsWith(context.schema(), key) : []
   const message = inProbes ? `there is no probe kind \`${key}\`` : `\`${key}\` is not a known key`
   const more =
@@ -125,7 +130,7 @@ function unknownKey(key: string, path: Path, context: Context): Problem {
   return problemAt(context.places, [...path, key], { message: message + more, suggestion }, 'key')
 }
 
-function unknownVariant(issue: Issue, path: Path, context: Context): Problem {
+function unknownVariant(issue: Issue, path: Path, context: IssueContext): Problem {
   const options = ((issue as { options?: readonly unknown[] }).options ?? []).map(String)
   const given = valueAt(context.data, path)
   if (given === undefined || given === null) {
@@ -133,15 +138,15 @@ function unknownVariant(issue: Issue, path: Path, context: Context): Problem {
   }
   const message = `there is no such ${path.at(-1)}: ${oneOf(options)}`
   return problemOf(message, path, context, {
-    suggestion: typeof given === 'string' ? nearest(given, options) : undefined,
+    suggestion: typeof given === 'string' ? closestMatch(given, options) : undefined,
   })
 }
 
-function plainProblem(issue: Issue, path: Path, context: Context): Problem {
+function plainProblem(issue: Issue, path: Path, context: IssueContext): Problem {
   const value = valueAt(context.data, path)
-  const instead = lineInstead(issue, path, context)
+  const instead = suggestLines(issue, path, context)
   const isNumber = issue.code === 'invalid_type' && issue.expected === 'string' && typeof value === 'number'
-  if (isNumber && issue.message !== DURATION_EXPECTED && !issue.message.startsWith(AN_ADDRESS)) {
+  if (isNumber && issue.message !== DURATION_EXPECTED && !issue.message.startsWith(ADDRESS_EXPECTED_PREFIX)) {
     return problemOf(`${issue.message}; put the number in quotes`, path, context, { instead })
   }
   return problemOf(issue.message, path, context, {
@@ -156,28 +161,28 @@ function plainProblem(issue: Issue, path: Path, context: Context): Problem {
 
 function suggestionFor(issue: Issue, value: unknown): string | undefined {
   if (issue.code !== 'invalid_value' || typeof value !== 'string') return undefined
-  return nearest(value, issue.values.map(String))
+  return closestMatch(value, issue.values.map(String))
 }
 
-type Details = {
+type ProblemDetails = {
   readonly suggestion?: string | undefined
   readonly instead?: readonly string[] | undefined
   readonly required?: boolean
   readonly showShape?: boolean
 }
 
-function problemOf(message: string, path: Path, context: Context, details: Details = {}): Problem {
+function problemOf(message: string, path: Path, context: IssueContext, details: ProblemDetails = {}): Problem {
   const { suggestion, instead, required = true, showShape = true } = details
   const value = valueAt(context.data, path)
   const missing = value === undefined && required && isRecord(valueAt(context.data, path.slice(0, -1)))
   const secret = message === SECRET_EXPECTED || mayBeSecret(path)
   const shown = secret || (typeof value === 'object' && !showShape) ? undefined : shownValue(value)
-  const reference = message === SECRET_EXPECTED ? secretMeant(value) : undefined
+  const reference = message === SECRET_EXPECTED ? intendedSecret(value) : undefined
   const prefix = missing ? `\`${path.at(-1)}\` is required: ` : value === null ? 'no value is given: ' : ''
   return problemAt(context.places, path, {
     message: prefix + message,
     value: shown,
     ...(secret ? {} : { suggestion, instead }),
-    ...(reference === undefined ? {} : { instead: [asLine(path, reference)] }),
+    ...(reference === undefined ? {} : { instead: [yamlLine(path, reference)] }),
   })
 }

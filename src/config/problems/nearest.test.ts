@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { nearest } from './nearest.ts'
+import { closestMatch } from './nearest.ts'
 
 describe('nearest', () => {
   it.each([
@@ -11,7 +11,7 @@ describe('nearest', () => {
     ['kassa', ['kasa', 'fence'], 'kasa'],
     ['htps', ['http', 'https', 'tcp'], 'https'],
   ])('nearest finds the intended word for %s', (word, candidates, meant) =>
-    expect(nearest(word, candidates)).toBe(meant),
+    expect(closestMatch(word, candidates)).toBe(meant),
   )
 
   it.each([
@@ -20,5 +20,5 @@ describe('nearest', () => {
     ['', ['interval']],
     ['colour', []],
     ['a'.repeat(10_000), ['a'.repeat(9_999)]],
-  ])('nearest suggests nothing for %.10s', (word, candidates) => expect(nearest(word, candidates)).toBeUndefined())
+  ])('nearest suggests nothing for %.10s', (word, candidates) => expect(closestMatch(word, candidates)).toBeUndefined())
 })

@@ -1,7 +1,7 @@
 const MAX_WORD = 64
 
 /** Ignores case and separators, so that `failure_threshold`, `Failure-Threshold` and `failureThreshold` are equal. */
-function plain(word: string): string {
+function normalize(word: string): string {
   return word.toLowerCase().replaceAll(/[-_\s]/g, '')
 }
 
@@ -31,12 +31,12 @@ function lettersMissing(wanted: string, offered: string): number {
 }
 
 /** Returns the candidate closest to `word`, or undefined if none is close. */
-export function nearest(word: string, candidates: readonly string[]): string | undefined {
-  const wanted = plain(word)
+export function closestMatch(word: string, candidates: readonly string[]): string | undefined {
+  const wanted = normalize(word)
   if (wanted === '' || wanted.length > MAX_WORD) return undefined
   let best: { readonly candidate: string; readonly distance: number } | undefined
   for (const candidate of candidates) {
-    const offered = plain(candidate)
+    const offered = normalize(candidate)
     if (offered.length > MAX_WORD) continue
     const begins = wanted.length >= 3 && (offered.startsWith(wanted) || wanted.startsWith(offered))
     const maxDistance = Math.max(1, Math.floor(Math.max(wanted.length, offered.length) / 3))

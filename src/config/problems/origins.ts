@@ -28,11 +28,11 @@ export class Origins {
 }
 
 /** The sources used to trace a value of the merged configuration back to a line or a variable. */
-export type Places = { readonly document?: SourceDocument | undefined; readonly origins: Origins }
+export type ValueSources = { readonly document?: SourceDocument | undefined; readonly origins: Origins }
 
 /** Creates a problem that points to the line or variable that set the value at `path`. */
 export function problemAt(
-  places: Places,
+  places: ValueSources,
   path: Path,
   found: Omit<Problem, 'file' | 'line' | 'column' | 'path'>,
   at: 'key' | 'value' = 'value',
@@ -50,7 +50,7 @@ export function problemAt(
 }
 
 /** Describes where a value was set, such as `line 31` or `from HOSTS`, for a message about a conflicting value. */
-export function placeWords(places: Places, path: Path): string {
+export function describeLocation(places: ValueSources, path: Path): string {
   const variable = places.origins.variable(path)
   if (variable !== undefined) return `from ${variable}`
   const position: Position | undefined = places.document?.position(path)

@@ -11,7 +11,7 @@ const EXPECTED: Readonly<Record<string, string>> = {
 }
 
 /** The fallback message for a value that matches no member of a union. */
-export const NO_FORM_FITS = 'this value does not match any accepted format'
+export const NO_MATCHING_FORMAT = 'this value does not match any accepted format'
 
 /** Returns the message for an issue whose schema defines none. The message never contains the value. */
 export function sentenceOf(issue: z.core.$ZodRawIssue): string {
@@ -22,13 +22,13 @@ export function sentenceOf(issue: z.core.$ZodRawIssue): string {
       return oneOf(issue.values as readonly unknown[])
     case 'too_small':
     case 'too_big':
-      return bound(issue.code === 'too_small', issue)
+      return describeBound(issue.code === 'too_small', issue)
     case 'not_multiple_of':
       return `a multiple of ${issue.divisor} is expected`
     case 'invalid_format':
       return 'this value has the wrong format'
     case 'invalid_union':
-      return NO_FORM_FITS
+      return NO_MATCHING_FORMAT
     case 'custom':
       return typeof issue.message === 'string' ? issue.message : 'this value is not valid'
     default:
@@ -40,16 +40,17 @@ export function oneOf(values: readonly unknown[]): string {
   return values.length === 1 ? `${values[0]} is expected` : `one of ${values.join(', ')} is expected`
 }
 
-function bound(low: boolean, issue: z.core.$ZodRawIssue): string {
+function describeBound(low: boolean, issue: z.core.$ZodRawIssue): string {
   const limit = Number(low ? issue.minimum : issue.maximum)
   if (issue.origin === 'string')
-    return low && limit === 1 ? 'this may not be empty' : `${word(low)} ${limit} characters are expected`
-  if (issue.origin === 'array') return `${word(low)} ${limit} ${limit === 1 ? 'entry is' : 'entries are'} expected`
+    return low && limit === 1 ? 'this may not be empty' : `${boundPrefix(low)} ${limit} characters are expected`
+  if (issue.origin === 'array')
+    return `${boundPrefix(low)} ${limit} ${limit === 1 ? 'entry is' : 'entries are'} expected`
   // JavaScript's maximum safe integer would mean nothing to the user.
   if (Math.abs(limit) >= Number.MAX_SAFE_INTEGER) return 'a smaller number is expected'
   const exclusive = issue.inclusive === false
   if (exclusive) return `${low ? 'more' : 'less'} than ${limit} is expected`
-  return `${word(low)} ${limit} is expected`
+  return `${boundPrefix(low)} ${limit} is expected`
 }
 
-const word = (low: boolean) => (low ? 'at least' : 'at most')
+const boundPrefix = (low: boolean) => (low ? 'at least' : 'at most')

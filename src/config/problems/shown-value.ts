@@ -1,6 +1,6 @@
 import type { Path } from '../path.ts'
 
-const MAX = 60
+const MAX_SHOWN_LENGTH = 60
 const SECRET_WORD = /pass|secret|token|credential|community/i
 const SECRET_KEY = /pass|secret|token|credential|community|private|api[-_]?key|auth[-_]?key|^key$/i
 
@@ -19,7 +19,7 @@ export function shownValue(value: unknown): string | undefined {
   const text = String(value)
     .replaceAll(/\/\/[^/@\s]*@/g, '//***@')
     .replaceAll(/[\p{Cc}\p{Cf}]/gu, ' ')
-  const short = text.length > MAX ? `${text.slice(0, MAX)}…` : text
+  const short = text.length > MAX_SHOWN_LENGTH ? `${text.slice(0, MAX_SHOWN_LENGTH)}…` : text
   const needsQuotes = short === '' || short.trim() !== short || /^(?:[-+]?\d+(?:\.\d+)?|true|false|null)$/.test(short)
   return typeof value === 'string' && needsQuotes ? `"${short}"` : short
 }
@@ -35,7 +35,7 @@ const UNITS: readonly [RegExp, string][] = [
 const AMOUNT = /(\d{1,9}(?:\.\d{1,3})?)\s*([a-z]+)\.?/gi
 
 /** Converts `10 minutes` to `10m` and `1 hour and 30 min` to `1h30m`. Returns undefined if the text is ambiguous. */
-export function clearDuration(text: string): string | undefined {
+export function normalizeDuration(text: string): string | undefined {
   // A capital M could mean months or millions.
   if (/\d\s*M(?![A-Za-z])/.test(text)) return undefined
   if (text.replaceAll(AMOUNT, '').replaceAll(/\b(?:and|und)\b|[\s,]/gi, '') !== '') return undefined
@@ -48,12 +48,12 @@ export function clearDuration(text: string): string | undefined {
 }
 
 /** Guesses the intent of a malformed duration: `30` becomes `30s`, `1,5 h` becomes `1.5h` and `PT10M` becomes `10m`. */
-export function nearestDuration(value: unknown): string | undefined {
+export function suggestDuration(value: unknown): string | undefined {
   if (typeof value !== 'string' && typeof value !== 'number') return undefined
   const text = String(value).trim()
   if (/^\d{1,9}(?:\.\d{1,3})?$/.test(text)) return `${text}s`
   const iso = /^P(?=.)(?:\d+[WD])?(?:T(?=.)(?:\d+H)?(?:\d+M)?(?:\d+S)?)?$/.test(text)
-  return clearDuration(
+  return normalizeDuration(
     (iso ? text.replaceAll(/[PT]/g, '') : text).replace(/^(\d{1,9}),(\d{1,2})(?!\d)/, '$1.$2').toLowerCase(),
   )
 }

@@ -4,29 +4,30 @@ import type { Path } from '../path.ts'
 import { isNetworkAddress } from '../values.ts'
 
 /** Formats `KEY: VALUE` as one line of YAML. For a list entry, it formats only the value. */
-export function asLine(path: Path, value: unknown): string {
+export function yamlLine(path: Path, value: unknown): string {
   const key = path.at(-1)
-  return typeof key === 'string' ? `${key}: ${flow(value)}` : flow(value)
+  return typeof key === 'string' ? `${key}: ${inlineYaml(value)}` : inlineYaml(value)
 }
 
-function flow(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(flow).join(', ')}]`
+function inlineYaml(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(inlineYaml).join(', ')}]`
   if (isRecord(value)) {
-    const entries = Object.entries(value).map(([key, each]) => `${key}: ${flow(each)}`)
+    const entries = Object.entries(value).map(([key, each]) => `${key}: ${inlineYaml(each)}`)
     return `{ ${entries.join(', ')} }`
   }
   const text = String(value)
-  const isPlain = typeof value !== 'string' || (/^[A-Za-z0-9][\w./@-]*$/.test(text) && !isNotText(text))
+  const isPlain = typeof value !== 'string' || (/^[A-Za-z0-9][\w./@-]*$/.test(text) && !parsesAsNonString(text))
   return isPlain ? text : JSON.stringify(text)
 }
 
-const isNotText = (text: string) => /^(?:[\d.]+(?:e\d+)?|0x[\da-f]+|true|false|null)$/i.test(text) && isIP(text) === 0
+const parsesAsNonString = (text: string) =>
+  /^(?:[\d.]+(?:e\d+)?|0x[\da-f]+|true|false|null)$/i.test(text) && isIP(text) === 0
 
 /**
  * Parses outlet shorthand such as `strip/0`, `strip:0`, `strip 0`, `strip@0` or `{ strip: 0 }`. Any other map is
  * returned unchanged. A bare number refers to an outlet of the device `only`.
  */
-export function powerMeant(value: unknown, only = 'DEVICE'): unknown {
+export function suggestOutletRef(value: unknown, only = 'DEVICE'): unknown {
   if (isRecord(value)) {
     const [[device = '', outlet] = [], ...more] = Object.entries(value)
     return more.length === 0 && typeof outlet === 'number' && device !== 'outlet' ? { device, outlet } : value
@@ -38,18 +39,18 @@ export function powerMeant(value: unknown, only = 'DEVICE'): unknown {
   return outlet === undefined ? { device } : { device, outlet: Number(outlet) }
 }
 
-const OTHER_NAMES: Readonly<Record<string, unknown>> = {
+const PROBE_SYNONYMS: Readonly<Record<string, unknown>> = {
   ping: 'icmp',
   web: 'https',
   ssh: { tcp: { port: 22 } },
 }
 
 /** Converts `{ type: tcp, port: 22 }`, `{ tcp: 22 }`, `tcp:22` or `ping` to a valid entry of `probes`. */
-export function probeMeant(value: unknown, kinds: readonly string[]): unknown {
+export function suggestProbe(value: unknown, kinds: readonly string[]): unknown {
   if (typeof value === 'string') {
     const [, kind = '', port] = /^([a-z]+)(?:\s*[:/\s]\s*(\d{1,5}))?$/i.exec(value) ?? []
     const known = kinds.find((one) => one === kind.toLowerCase())
-    if (known === undefined) return OTHER_NAMES[kind.toLowerCase()]
+    if (known === undefined) return PROBE_SYNONYMS[kind.toLowerCase()]
     return port === undefined ? undefined : { [known]: { port: Number(port) } }
   }
   if (!isRecord(value)) return undefined
@@ -70,7 +71,7 @@ export function probeMeant(value: unknown, kinds: readonly string[]): unknown {
  * Converts `$KASA_PASSWORD`, `env:KASA_PASSWORD` or `/etc/kasa.txt` to a secret reference. Returns undefined for
  * anything that could be the secret itself.
  */
-export function secretMeant(value: unknown): unknown {
+export function intendedSecret(value: unknown): unknown {
   if (typeof value !== 'string') return undefined
   const [, braced, bare, named] =
     /^(?:\$\{([A-Z][A-Z\d_]+)\}|\$([A-Z][A-Z\d]*_[A-Z\d_]+)|env[:=. ]+([A-Z][A-Z\d]*_[A-Z\d_]+))$/.exec(value) ?? []
@@ -80,14 +81,14 @@ export function secretMeant(value: unknown): unknown {
   return file === undefined ? undefined : { file }
 }
 
-export type AddressMeant = { readonly address: string; readonly port?: number }
+export type ExtractedAddress = { readonly address: string; readonly port?: number }
 
 /**
  * Extracts the address from a URL, from `HOST:PORT` or from CIDR notation. Returns undefined if there is no clear
  * address.
  */
-export function addressMeant(written: string): AddressMeant | undefined {
-  const text = tidied(written)
+export function extractAddress(written: string): ExtractedAddress | undefined {
+  const text = cleanAddress(written)
   const [, scheme, bracketed, bare = '', port, rest = ''] =
     /^([a-z][a-z0-9+.-]*:\/\/)?(?:[^/@\s]*@)?(?:\[([^\]\s]+)\]|([^/:\s]+))(?::(\d{1,5}))?(\/\S*)?$/i.exec(text) ?? []
   const address = (bracketed ?? bare).replace(/[.,;]+$/, '')
@@ -100,7 +101,7 @@ export function addressMeant(written: string): AddressMeant | undefined {
 }
 
 /** Removes enclosing brackets and trailing comments, and repairs typos such as `192. 168.1.105` and `192,168,1,105`. */
-function tidied(written: string): string {
+function cleanAddress(written: string): string {
   const bare = written.replace(/\s*(?:#|\/\/\s).*$/, '').replace(/^[<(]\s*(.*?)\s*[>)]$/, '$1')
   const dotted = bare.replaceAll(/\s*[.,]\s*/g, '.')
   return isIP(dotted) === 4 ? dotted : bare
@@ -113,7 +114,7 @@ function isNetwork(address: string, length: number): boolean {
   return bits % 2 ** (32 - length) === 0
 }
 
-const LETTERS: Readonly<Record<string, string>> = {
+const TRANSLITERATIONS: Readonly<Record<string, string>> = {
   ä: 'ae',
   ö: 'oe',
   ü: 'ue',
@@ -125,11 +126,11 @@ const LETTERS: Readonly<Record<string, string>> = {
 }
 
 /** Converts text to the characters allowed in a host name. For example, `Büro Knoten` becomes `Buero-Knoten`. */
-export function nameMeant(text: string): string {
+export function suggestName(text: string): string {
   return text
     .normalize('NFC')
     .replaceAll(/[äöüßæøłđ]/gi, (letter) => {
-      const plain = LETTERS[letter.toLowerCase()] ?? ''
+      const plain = TRANSLITERATIONS[letter.toLowerCase()] ?? ''
       return letter === letter.toLowerCase() ? plain : plain.charAt(0).toUpperCase() + plain.slice(1)
     })
     .normalize('NFD')

@@ -4,20 +4,20 @@ import { configurationJsonSchema, type JsonSchema } from '../json-schema.ts'
 import type { Registries } from '../registry.ts'
 import { isSecret, keyTable, table } from './table.ts'
 
-const MADE = '<!-- Generated from the schema by `npm run generate`; do not edit. -->'
+const GENERATED_NOTICE = '<!-- Generated from the schema by `npm run generate`; do not edit. -->'
 
 /** Renders docs/configuration.md. */
 export function renderReference(registries: Registries): string {
   const schema = configurationJsonSchema(registries)
   const parts = [
     '# Configuration',
-    MADE,
+    GENERATED_NOTICE,
     INTRODUCTION,
     '## The file',
     keyTable(schema),
     ...Object.entries(schema.properties ?? {}).flatMap(([name, section]) => sections([name], section, new Map())),
-    ...probes(schema, registries),
-    ...environment(),
+    ...probeSections(schema, registries),
+    ...environmentSection(),
   ]
   return `${parts.join('\n\n')}\n`
 }
@@ -97,7 +97,7 @@ function splitByKind(forms: readonly JsonSchema[]) {
   }
 }
 
-function probes(schema: JsonSchema, registries: Registries): string[] {
+function probeSections(schema: JsonSchema, registries: Registries): string[] {
   const forms = schema.properties?.hosts?.items?.properties?.probes?.items?.anyOf ?? []
   const settings = forms.find((form) => form.properties !== undefined)?.properties ?? {}
   return [
@@ -111,7 +111,7 @@ function probes(schema: JsonSchema, registries: Registries): string[] {
   ]
 }
 
-function environment(): string[] {
+function environmentSection(): string[] {
   return [
     '## Environment',
     `These variables are enough without a file; the mode is then \`act\` unless MODE says otherwise, and the strip is called

@@ -4,8 +4,8 @@ import type { JsonSchema } from '../json-schema.ts'
 export function keyTable(schema: JsonSchema): string {
   const rows = Object.entries(schema.properties ?? {}).map(([key, property]) => [
     `\`${key}\``,
-    typeWords(property),
-    defaultWords(property, schema.required?.includes(key) ?? false),
+    describeType(property),
+    describeDefault(property, schema.required?.includes(key) ?? false),
     property.description ?? '',
   ])
   return table(['Key', 'Type', 'Default', 'Meaning'], rows)
@@ -17,7 +17,7 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
   return [line(head), line(head.map(() => '---')), ...rows.map(line)].join('\n')
 }
 
-function defaultWords(schema: JsonSchema, required: boolean): string {
+function describeDefault(schema: JsonSchema, required: boolean): string {
   if (required) return 'required'
   const value = schema.default
   if (value === undefined || (Array.isArray(value) && value.length === 0)) return ''
@@ -32,34 +32,34 @@ function defaultWords(schema: JsonSchema, required: boolean): string {
 const MAX_SHOWN_LIMIT = 1_000_000_000
 
 /** Describes the type of a key in a few words for a table cell. */
-function typeWords(schema: JsonSchema): string {
+function describeType(schema: JsonSchema): string {
   if (schema.const !== undefined) return `\`${schema.const}\``
   if (schema.enum !== undefined) return schema.enum.map((value) => `\`${value}\``).join(' or ')
   if (isSecret(schema)) return 'secret'
   const forms = schema.anyOf ?? schema.oneOf
-  if (forms !== undefined) return [...new Set(forms.map(typeWords))].join(' or ')
+  if (forms !== undefined) return [...new Set(forms.map(describeType))].join(' or ')
   const type = Array.isArray(schema.type) ? schema.type.find((name) => name !== 'null') : schema.type
   switch (type) {
     case 'string':
       return isDuration(schema) ? 'duration' : 'text'
     case 'integer':
-      return `whole number${limits(schema)}`
+      return `whole number${describeRange(schema)}`
     case 'number':
       return 'number'
     case 'boolean':
       return '`true` or `false`'
     case 'array':
-      return `list of ${schema.items === undefined ? 'anything' : plural(typeWords(schema.items))}`
+      return `list of ${schema.items === undefined ? 'anything' : plural(describeType(schema.items))}`
     default:
-      return mapWords(schema)
+      return describeMap(schema)
   }
 }
 
-function mapWords(schema: JsonSchema): string {
+function describeMap(schema: JsonSchema): string {
   const keys = Object.keys(schema.properties ?? {})
   if (keys.length === 1) return `\`{ ${keys[0]}: ... }\``
   const values = schema.additionalProperties
-  return typeof values === 'object' && keys.length === 0 ? `map of ${plural(typeWords(values))}` : 'map'
+  return typeof values === 'object' && keys.length === 0 ? `map of ${plural(describeType(values))}` : 'map'
 }
 
 export function isDuration({ type, pattern }: JsonSchema): boolean {
@@ -71,7 +71,7 @@ export function isSecret(schema: JsonSchema): boolean {
   return keys !== undefined && keys.length === 2 && keys.includes('env') && keys.includes('file')
 }
 
-function limits({ minimum, maximum }: JsonSchema): string {
+function describeRange({ minimum, maximum }: JsonSchema): string {
   const low = minimum !== undefined && minimum > -MAX_SHOWN_LIMIT ? minimum : undefined
   const high = maximum !== undefined && maximum < MAX_SHOWN_LIMIT ? maximum : undefined
   if (low !== undefined && high !== undefined) return `, ${low} to ${high}`

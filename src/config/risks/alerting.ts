@@ -1,6 +1,6 @@
 import { URL_CHANNEL } from '../schema/channels.ts'
 import type { Secret } from '../secret.ts'
-import { enumerate, type Risk, type RiskRule } from './risk.ts'
+import { joinNames, type Risk, type RiskRule } from './risk.ts'
 
 export const actingWithoutChannel: RiskRule = ({ mode, alerting }) => {
   if (mode !== 'act' || alerting.channels.length > 0) return []
@@ -14,7 +14,7 @@ export const actingWithoutChannel: RiskRule = ({ mode, alerting }) => {
   ]
 }
 
-export const oneChannel: RiskRule = ({ mode, alerting }) => {
+export const singleChannelRisk: RiskRule = ({ mode, alerting }) => {
   const [only, ...others] = alerting.channels
   if (mode !== 'act' || only === undefined || others.length > 0) return []
   return [
@@ -26,7 +26,7 @@ export const oneChannel: RiskRule = ({ mode, alerting }) => {
   ]
 }
 
-export const nobodyOutside: RiskRule = ({ mode, alerting }) => {
+export const noHeartbeatRisk: RiskRule = ({ mode, alerting }) => {
   if (mode !== 'act' || alerting.channels.length === 0 || alerting.heartbeats.length > 0) return []
   return [
     {
@@ -38,7 +38,7 @@ export const nobodyOutside: RiskRule = ({ mode, alerting }) => {
 }
 
 /** Warns about routes without receivers that match critical alerts. Such alerts are recorded but never sent. */
-export const criticalToNobody: RiskRule = ({ alerting }): Risk[] => {
+export const droppedCriticalAlertsRisk: RiskRule = ({ alerting }): Risk[] => {
   const { routes } = alerting.alerts
   const dropping = routes.flatMap(({ receivers, severities }, index) => {
     const takesCritical = severities.length === 0 || severities.includes('critical') || severities.includes('emergency')
@@ -48,7 +48,7 @@ export const criticalToNobody: RiskRule = ({ alerting }): Risk[] => {
   return [
     {
       code: 'critical-to-nobody',
-      sentence: `Alerts that match ${enumerate(dropping)} are not sent to anyone, even if they are critical.`,
+      sentence: `Alerts that match ${joinNames(dropping)} are not sent to anyone, even if they are critical.`,
       remedy: 'Name a receiver, or limit the route with `severity: [info, warning]`.',
     },
   ]
@@ -64,7 +64,7 @@ export const unusedChannel: RiskRule = ({ alerting }): Risk[] => {
   return [
     {
       code: 'channel-unused',
-      sentence: `No receiver has ${enumerate(unused)} in its chain.`,
+      sentence: `No receiver has ${joinNames(unused)} in its chain.`,
       remedy: 'Put it into a chain of `alerts.receivers`, or remove it.',
     },
   ]
@@ -73,7 +73,7 @@ export const unusedChannel: RiskRule = ({ alerting }): Risk[] => {
 /**
  * Validates channel URLs, which the schema cannot do because they are secrets. Another rule reports missing secrets.
  */
-export const channelUrl: RiskRule = ({ alerting }, { revealSecrets = false, troubleWithUrl }): Risk[] => {
+export const invalidChannelUrlRisk: RiskRule = ({ alerting }, { revealSecrets = false, troubleWithUrl }): Risk[] => {
   if (!revealSecrets || troubleWithUrl === undefined) return []
   return alerting.channels.flatMap(({ name, type, settings }): Risk[] => {
     const url = type === URL_CHANNEL ? (settings as { readonly url?: Secret }).url : undefined

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { REGISTRIES } from '../../app/registry.ts'
 import { loadConfiguration } from '../load.ts'
-import { carrierUnknown } from './hosts.ts'
+import { unknownHypervisorRisk } from './hosts.ts'
 
 const CYCLED = `
 powerDevices: [{ name: strip, driver: kasa, address: 10.0.0.9 }]
@@ -11,7 +11,7 @@ hosts: [{ name: pve1, address: 10.0.0.1, power: [{ device: strip, outlet: 0 }] }
 function risksIn(guest, text) {
   const loaded = loadConfiguration({ file: 'a.yaml', text, env: {} }, REGISTRIES)
   if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
-  return carrierUnknown(loaded.configuration, { guest }).map(({ sentence }) => sentence)
+  return unknownHypervisorRisk(loaded.configuration, { guest }).map(({ sentence }) => sentence)
 }
 
 describe('carrier-unknown', () => {

@@ -1,10 +1,10 @@
 import { isIP } from 'node:net'
-import { isOwnAddress, standInProbe } from '../addresses.ts'
+import { defaultGatewayProbe, isOwnAddress } from '../addresses.ts'
 import type { Configuration, HostConfiguration } from '../configuration.ts'
 import type { ProxmoxConfiguration } from '../proxmox.ts'
-import { enumerate, type Risk, type RiskRule, type Surroundings } from './risk.ts'
+import { joinNames, type MachineFacts, type Risk, type RiskRule } from './risk.ts'
 
-const names = (hosts: readonly HostConfiguration[]) => enumerate(hosts.map(({ name }) => name))
+const names = (hosts: readonly HostConfiguration[]) => joinNames(hosts.map(({ name }) => name))
 const isCycled = ({ levels, runsHere }: HostConfiguration) => levels.length > 0 && !runsHere
 
 export const noHosts: RiskRule = ({ hosts, alerting }) => {
@@ -30,7 +30,7 @@ export const nothingToCycle: RiskRule = ({ hosts, mode }) => {
   ]
 }
 
-export const runsHere: RiskRule = ({ hosts }, { ownAddresses = [], hostName }) => {
+export const runsOnProtectedHostRisk: RiskRule = ({ hosts }, { ownAddresses = [], hostName }) => {
   const short = hostName?.split('.')[0]?.toLowerCase()
   return hosts.flatMap((host) => {
     const own = isOwnAddress(host.address, ownAddresses)
@@ -51,7 +51,7 @@ export const runsHere: RiskRule = ({ hosts }, { ownAddresses = [], hostName }) =
 /**
  * Warns if the watchdog runs in a guest on an unknown host. Only `runsHere` or the Proxmox API can identify that host.
  */
-export const carrierUnknown: RiskRule = ({ hosts, proxmox }, { guest }) => {
+export const unknownHypervisorRisk: RiskRule = ({ hosts, proxmox }, { guest }) => {
   const cycled = hosts.filter(isCycled)
   const isKnown = hosts.some((host) => host.runsHere) || proxmox.length > 0
   if (guest === undefined || cycled.length === 0 || isKnown) return []
@@ -110,12 +110,12 @@ export const sharedAddress: RiskRule = ({ hosts }) => {
 }
 
 /** Warns about names that differ only in case. The program treats them as distinct, but people do not. */
-export const namesAlike: RiskRule = ({ hosts, powerDevices }) => [
-  ...alike('hosts', hosts),
-  ...alike('power devices', powerDevices),
+export const similarNamesRisk: RiskRule = ({ hosts, powerDevices }) => [
+  ...findCaseConflicts('hosts', hosts),
+  ...findCaseConflicts('power devices', powerDevices),
 ]
 
-function alike(what: string, named: readonly { readonly name: string }[]): Risk[] {
+function findCaseConflicts(what: string, named: readonly { readonly name: string }[]): Risk[] {
   const seen = new Map<string, string>()
   return named.flatMap(({ name }): Risk[] => {
     const first = seen.get(name.toLowerCase())
@@ -133,7 +133,7 @@ function alike(what: string, named: readonly { readonly name: string }[]): Risk[
 
 /** Warns about typos such as `192.168.1.1O5` (with the letter O), which would be resolved as a host name. */
 export const addressMistyped: RiskRule = (configuration) =>
-  addressed(configuration).flatMap(({ name, address }): Risk[] => {
+  hostsAndReferences(configuration).flatMap(({ name, address }): Risk[] => {
     const meant = address.replaceAll(/o/gi, '0').replaceAll(/[il]/gi, '1')
     if (isIP(address) !== 0 || isIP(meant) !== 4) return []
     return [
@@ -145,7 +145,7 @@ export const addressMistyped: RiskRule = (configuration) =>
     ]
   })
 
-function addressed({
+function hostsAndReferences({
   hosts,
   references,
 }: Configuration): readonly { readonly name: string; readonly address: string }[] {
@@ -195,7 +195,7 @@ function withoutPeers({ proxmox, hosts }: Configuration): Risk[] {
     const nodes = hosts.filter(({ cluster }) => cluster === entry.cluster)
     if (nodes.length < 2) return []
     return nodes
-      .filter((host) => isCycled(host) && entry.endpoints.every((endpoint) => isOf(endpoint, host)))
+      .filter((host) => isCycled(host) && entry.endpoints.every((endpoint) => isEndpointOf(endpoint, host)))
       .map(({ name }) => ({
         code: 'never-recovered',
         sentence: `${name} is the only API endpoint of cluster ${entry.cluster}. If it hangs, no other node can confirm that, so it will not be power-cycled unless it is the only node.`,
@@ -204,7 +204,10 @@ function withoutPeers({ proxmox, hosts }: Configuration): Risk[] {
   })
 }
 
-function isOf({ url, node }: ProxmoxConfiguration['endpoints'][number], { name, address }: HostConfiguration): boolean {
+function isEndpointOf(
+  { url, node }: ProxmoxConfiguration['endpoints'][number],
+  { name, address }: HostConfiguration,
+): boolean {
   if (node !== undefined) return node.toLowerCase() === name.toLowerCase()
   const host = URL.parse(url)
     ?.hostname.replace(/^\[|\]$/g, '')
@@ -213,11 +216,11 @@ function isOf({ url, node }: ProxmoxConfiguration['endpoints'][number], { name, 
 }
 
 /** Finds hosts whose failure leaves no target that could rule out a fault in the watchdog's own network. */
-function withoutReference(configuration: Configuration, { gateway }: Surroundings): Risk[] {
+function withoutReference(configuration: Configuration, { gateway }: MachineFacts): Risk[] {
   const { references, hosts } = configuration
   // If this machine was not inspected, it is assumed to have a gateway.
   const isAlone =
-    references.length === 0 && !standInProbe(configuration, gateway === 'none' ? undefined : (gateway ?? ''))
+    references.length === 0 && !defaultGatewayProbe(configuration, gateway === 'none' ? undefined : (gateway ?? ''))
   const lost = hosts.filter((host) => {
     if (!isCycled(host)) return false
     return references.length > 0 ? references.every(({ address }) => address === host.address) : isAlone
@@ -229,7 +232,7 @@ function withoutReference(configuration: Configuration, { gateway }: Surrounding
       code: 'never-recovered',
       sentence: isOneOfMany
         ? 'If the last running host fails, it will not be power-cycled, because no other target can rule out a fault in the watchdog’s own network.'
-        : `If ${enumerate(lost.map(({ name }) => name))} fails, it will never be power-cycled, because no other target can rule out a fault in the watchdog’s own network.`,
+        : `If ${joinNames(lost.map(({ name }) => name))} fails, it will never be power-cycled, because no other target can rule out a fault in the watchdog’s own network.`,
       remedy: 'Add another target that always responds, such as the gateway, under `references`.',
     },
   ]

@@ -3,7 +3,7 @@ import type { RiskRule } from './risk.ts'
 const LOOPBACK = /^https?:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\])(?:[:/]|$)/
 
 /** Warns about an unprotected etcd. The next leader carries out any request that it finds there. */
-export const etcdOpen: RiskRule = ({ pair }) => {
+export const unprotectedEtcdRisk: RiskRule = ({ pair }) => {
   if (pair === undefined) return []
   const isKnown = pair.login !== undefined || pair.tls?.certificateFile !== undefined
   const open = pair.endpoints.find((url) => !LOOPBACK.test(url) && !(isKnown && url.startsWith('https:')))

@@ -2,7 +2,7 @@ import { isRecord } from '../../core/json.ts'
 import type { Configuration } from '../configuration.ts'
 import { listOf } from '../path.ts'
 import { Secret, SecretMissing } from '../secret.ts'
-import { configured, enumerate, type Risk, type RiskRule, type Surroundings } from './risk.ts'
+import { configuredComponents, joinNames, type MachineFacts, type Risk, type RiskRule } from './risk.ts'
 
 const LOOPBACK = /^(?:127(?:\.\d+){3}|\[?::1\]?|\[?::ffff:(?:127\.|7f)[\d.a-f:]*\]?|(?:.+\.)?localhost\.?)$/i
 /** The keys of the addresses that secrets are sent to. */
@@ -12,12 +12,12 @@ const ADDRESS_KEYS = ['url', 'failUrl', 'webhook', 'server', 'servers', 'base', 
  * Warns about secrets that are sent unencrypted. Power drivers declare this themselves. Proxmox is always contacted
  * over HTTPS, and mail passwords are never sent without TLS.
  */
-export const secretInClear: RiskRule = (configuration, surroundings) => {
+export const plaintextSecretRisk: RiskRule = (configuration, surroundings) => {
   const devices = configuration.powerDevices.map(({ name, secretInClear: way }) => {
-    return { name, way: way === undefined || staysHere(way.to, surroundings) ? undefined : way }
+    return { name, way: way === undefined || isLocalAddress(way.to, surroundings) ? undefined : way }
   })
-  const others = configured({ ...configuration, powerDevices: [] }).map(({ name, settings }) => {
-    return { name, way: wayInClear(asMeant(settings, surroundings), surroundings) }
+  const others = configuredComponents({ ...configuration, powerDevices: [] }).map(({ name, settings }) => {
+    return { name, way: plaintextTransportOf(expandChannelUrl(settings, surroundings), surroundings) }
   })
   return [...devices, ...others].flatMap(({ name, way }): Risk[] => {
     if (way === undefined) return []
@@ -26,18 +26,18 @@ export const secretInClear: RiskRule = (configuration, surroundings) => {
   })
 }
 
-type Way = { readonly how: string; readonly remedy: string }
+type PlaintextTransport = { readonly how: string; readonly remedy: string }
 
 /** Expands a channel given as a single URL into the equivalent settings. */
-function asMeant(settings: unknown, { revealSecrets = false, settingsOfUrl }: Surroundings): unknown {
+function expandChannelUrl(settings: unknown, { revealSecrets = false, settingsOfUrl }: MachineFacts): unknown {
   const url = isRecord(settings) && settings.url instanceof Secret ? settings.url : undefined
   return (revealSecrets && url !== undefined ? settingsOfUrl?.(url) : undefined) ?? settings
 }
 
-function wayInClear(settings: unknown, surroundings: Surroundings): Way | undefined {
+function plaintextTransportOf(settings: unknown, surroundings: MachineFacts): PlaintextTransport | undefined {
   if (!isRecord(settings)) return undefined
   const { upsName, server, tls } = settings
-  const leaves = (address: unknown) => typeof address === 'string' && !staysHere(address, surroundings)
+  const leaves = (address: unknown) => typeof address === 'string' && !isLocalAddress(address, surroundings)
   if (upsName !== undefined) {
     if (tls !== undefined || !holdsSecret(settings) || !leaves(server)) return undefined
     return { how: 'to upsd without TLS', remedy: 'Give upsd a certificate, and set `tls` for this UPS.' }
@@ -49,7 +49,7 @@ function wayInClear(settings: unknown, surroundings: Surroundings): Way | undefi
   return { how: 'over plain HTTP', remedy: 'Use an address with https, or one on this machine.' }
 }
 
-function addressesIn(value: unknown, { revealSecrets = false }: Surroundings): URL[] {
+function addressesIn(value: unknown, { revealSecrets = false }: MachineFacts): URL[] {
   if (Array.isArray(value)) return value.flatMap((item) => addressesIn(item, { revealSecrets }))
   let text = value
   if (isRevealable(value)) {
@@ -73,7 +73,7 @@ function holdsSecret(settings: unknown): boolean {
 }
 
 /** Reports whether `host` is this machine, so that the traffic cannot be intercepted on the network. */
-function staysHere(host: string, { ownAddresses = [] }: Pick<Surroundings, 'ownAddresses'>): boolean {
+function isLocalAddress(host: string, { ownAddresses = [] }: Pick<MachineFacts, 'ownAddresses'>): boolean {
   return LOOPBACK.test(host) || ownAddresses.includes(host.replace(/^\[|\]$/g, ''))
 }
 
@@ -88,7 +88,7 @@ export function openToNetworkAt({ listen, port, read, url }: Configuration['http
 }
 
 /** Warns if other machines can read the API without a login, or must send their tokens over plain HTTP. */
-export const apiOpen: RiskRule = ({ http, alerting }: Configuration): Risk[] => {
+export const openApiRisk: RiskRule = ({ http, alerting }: Configuration): Risk[] => {
   const where = openToNetworkAt(http)
   if (LOOPBACK.test(http.listen)) {
     if (where === undefined) return []
@@ -113,7 +113,7 @@ export const apiOpen: RiskRule = ({ http, alerting }: Configuration): Risk[] => 
   if (callers.length === 0 || http.tls !== undefined) return open
   const sent: Risk = {
     code: 'secret-in-clear',
-    sentence: `The secrets of ${enumerate(callers)} arrive over plain HTTP: anyone who can intercept the traffic can read them.`,
+    sentence: `The secrets of ${joinNames(callers)} arrive over plain HTTP: anyone who can intercept the traffic can read them.`,
     remedy: 'Set `http.tls`, put a TLS proxy in front of it and listen on 127.0.0.1, or use a trusted network.',
   }
   return [...open, sent]

@@ -53,7 +53,7 @@ export const RISK_CODES = [
 export type RiskCode = (typeof RISK_CODES)[number]
 
 /** Facts about the machine that the watchdog runs on. Unknown facts are omitted. */
-export type Surroundings = {
+export type MachineFacts = {
   /** The addresses of this machine's network interfaces. */
   readonly ownAddresses?: readonly string[]
   readonly hostName?: string
@@ -75,16 +75,16 @@ export type Surroundings = {
   readonly settingsOfUrl?: (url: Revealable) => unknown
 }
 
-export type RiskRule = (configuration: Configuration, surroundings: Surroundings) => readonly Risk[]
+export type RiskRule = (configuration: Configuration, surroundings: MachineFacts) => readonly Risk[]
 
 /** Joins names as `a, b and c`, and truncates a long list. */
-export function enumerate(names: readonly string[]): string {
+export function joinNames(names: readonly string[]): string {
   const shown = names.length > 6 ? [...names.slice(0, 5), `${names.length - 5} more`] : names
   return shown.length < 2 ? (shown[0] ?? '') : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`
 }
 
 /** Returns every configured component that has its own settings, with the name to use in messages. */
-export function configured({
+export function configuredComponents({
   powerDevices,
   images,
   alerting,

@@ -1,73 +1,73 @@
 import type { Configuration } from '../configuration.ts'
 import {
   actingWithoutChannel,
-  channelUrl,
-  criticalToNobody,
-  nobodyOutside,
-  oneChannel,
+  droppedCriticalAlertsRisk,
+  invalidChannelUrlRisk,
+  noHeartbeatRisk,
+  singleChannelRisk,
   unusedChannel,
 } from './alerting.ts'
 import {
   addressMistyped,
-  carrierUnknown,
-  namesAlike,
   neverRecovered,
   noHosts,
   noReference,
   nothingToCycle,
   referenceIsHost,
-  runsHere,
+  runsOnProtectedHostRisk,
   sharedAddress,
+  similarNamesRisk,
+  unknownHypervisorRisk,
   weakProbes,
 } from './hosts.ts'
-import { etcdOpen, planNeedsEtcd } from './pair.ts'
-import { apiOpen, secretInClear } from './plain.ts'
-import type { Risk, RiskRule, Surroundings } from './risk.ts'
-import { environmentPassedOver, fileOutOfReach, stateOutOfReach } from './service.ts'
-import { bootGraceShort, dayLimitFirst, offHoldShort, quickToCut } from './timing.ts'
-import { fileWritable, secretMissing, secretOdd, secretReadable, tlsUnverified } from './trust.ts'
-import { noWayBack, noWayDown, powerFailureWatched } from './ups.ts'
+import { planNeedsEtcd, unprotectedEtcdRisk } from './pair.ts'
+import { openApiRisk, plaintextSecretRisk } from './plain.ts'
+import type { MachineFacts, Risk, RiskRule } from './risk.ts'
+import { ignoredEnvironmentRisk, unreadableFileRisk, unwritableStateRisk } from './service.ts'
+import { bootGraceShort, dailyLimitTooLowRisk, offHoldShort, shortDetectionRisk } from './timing.ts'
+import { fileWritable, malformedSecretRisk, secretMissing, secretReadable, tlsUnverified } from './trust.ts'
+import { noShutdownMethodRisk, noStartMethodRisk, upsWithoutHostsRisk } from './ups.ts'
 
 const RULES: readonly RiskRule[] = [
-  stateOutOfReach,
-  fileOutOfReach,
-  environmentPassedOver,
+  unwritableStateRisk,
+  unreadableFileRisk,
+  ignoredEnvironmentRisk,
   noHosts,
   nothingToCycle,
   actingWithoutChannel,
-  oneChannel,
-  nobodyOutside,
-  criticalToNobody,
+  singleChannelRisk,
+  noHeartbeatRisk,
+  droppedCriticalAlertsRisk,
   unusedChannel,
-  channelUrl,
+  invalidChannelUrlRisk,
   neverRecovered,
   noReference,
   referenceIsHost,
-  runsHere,
-  carrierUnknown,
-  powerFailureWatched,
-  noWayDown,
-  noWayBack,
+  runsOnProtectedHostRisk,
+  unknownHypervisorRisk,
+  upsWithoutHostsRisk,
+  noShutdownMethodRisk,
+  noStartMethodRisk,
   planNeedsEtcd,
-  etcdOpen,
+  unprotectedEtcdRisk,
   sharedAddress,
-  namesAlike,
+  similarNamesRisk,
   addressMistyped,
   weakProbes,
-  quickToCut,
+  shortDetectionRisk,
   bootGraceShort,
   offHoldShort,
-  dayLimitFirst,
+  dailyLimitTooLowRisk,
   secretMissing,
-  secretOdd,
+  malformedSecretRisk,
   tlsUnverified,
-  secretInClear,
-  apiOpen,
+  plaintextSecretRisk,
+  openApiRisk,
   secretReadable,
   fileWritable,
 ]
 
 /** Returns the risks of a valid configuration, with the most serious kinds first. */
-export function risks(configuration: Configuration, surroundings: Surroundings = {}): Risk[] {
+export function risks(configuration: Configuration, surroundings: MachineFacts = {}): Risk[] {
   return RULES.flatMap((rule) => rule(configuration, surroundings))
 }

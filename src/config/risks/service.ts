@@ -1,35 +1,35 @@
 import { dirname, resolve, sep } from 'node:path'
-import { SERVICE_FILE, USUAL_STATE_DIRECTORY } from '../locate.ts'
+import { DEFAULT_STATE_DIRECTORY, SERVICE_FILE } from '../locate.ts'
 import { secretsOf } from '../secret.ts'
-import { configured, type Risk, type RiskRule } from './risk.ts'
+import { configuredComponents, type Risk, type RiskRule } from './risk.ts'
 
 /** The systemd unit hides these directories from the service (ProtectHome, PrivateTmp). */
-const HIDDEN = ['/home', '/root', '/run/user', '/tmp', '/var/tmp']
+const HIDDEN_DIRECTORIES = ['/home', '/root', '/run/user', '/tmp', '/var/tmp']
 
 const isWithin = (path: string, folder: string) => path === folder || path.startsWith(folder + sep)
 
 /** Warns about a state directory that works for a trial run but that the service is not allowed to write to. */
-export const stateOutOfReach: RiskRule = ({ file, stateDirectory }) => {
+export const unwritableStateRisk: RiskRule = ({ file, stateDirectory }) => {
   const isBeside = file !== undefined && isWithin(stateDirectory, resolve(dirname(file)))
-  if (!isBeside && !HIDDEN.some((folder) => isWithin(stateDirectory, folder))) return []
+  if (!isBeside && !HIDDEN_DIRECTORIES.some((folder) => isWithin(stateDirectory, folder))) return []
   return [
     {
       code: 'state-out-of-reach',
       sentence: `The state is kept in ${stateDirectory}: that is fine for a trial run, but the service cannot write there and will not start.`,
-      remedy: `Remove \`stateDirectory\` before you start the service, which keeps its state in ${USUAL_STATE_DIRECTORY}.`,
+      remedy: `Remove \`stateDirectory\` before you start the service, which keeps its state in ${DEFAULT_STATE_DIRECTORY}.`,
     },
   ]
 }
 
 /** Warns about files that the service cannot read. A manual check as root or as the owner would not notice this. */
-export const fileOutOfReach: RiskRule = (configuration, { serviceMayRead }) => {
+export const unreadableFileRisk: RiskRule = (configuration, { serviceMayRead }) => {
   const { file } = configuration
   if (file === undefined || resolve(file) !== SERVICE_FILE || serviceMayRead === undefined) return []
-  const secrets = configured(configuration).flatMap(({ settings }) =>
+  const secrets = configuredComponents(configuration).flatMap(({ settings }) =>
     secretsOf(settings).flatMap(({ secret }) => ('file' in secret.source ? [secret.source.file] : [])),
   )
   return [...new Set([file, ...secrets, ...Object.values(configuration.http.tls ?? {})])].flatMap((each): Risk[] => {
-    const isHidden = HIDDEN.some((folder) => isWithin(resolve(each), folder))
+    const isHidden = HIDDEN_DIRECTORIES.some((folder) => isWithin(resolve(each), folder))
     if (!isHidden && serviceMayRead(each) !== false) return []
     return [
       {
@@ -44,7 +44,7 @@ export const fileOutOfReach: RiskRule = (configuration, { serviceMayRead }) => {
 }
 
 /** Warns about lines in the environment file that `config check` accepts but systemd ignores. */
-export const environmentPassedOver: RiskRule = ({ file }, { environmentTrouble }) => {
+export const ignoredEnvironmentRisk: RiskRule = ({ file }, { environmentTrouble }) => {
   const trouble = file !== undefined && resolve(file) === SERVICE_FILE ? environmentTrouble?.() : undefined
   if (trouble === undefined) return []
   return [

@@ -1,33 +1,33 @@
-import { spell } from '../../core/phrase.ts'
-import { enumerate, type RiskRule } from './risk.ts'
+import { durationText } from '../../core/phrase.ts'
+import { joinNames, type RiskRule } from './risk.ts'
 
 /** A network switch that restarts or reconverges makes its hosts unreachable for about this long. */
-const SWITCH_PAUSE_MS = 30_000
+const SWITCH_RESTART_MS = 30_000
 /** Servers with a lot of memory can take longer than this to start their kernel. */
-const QUICK_BOOT_MS = 120_000
+const MIN_BOOT_GRACE_MS = 120_000
 /** Some power supplies keep the board running for several seconds after the outlet is turned off. */
 const SUPPLIES_DRAIN_MS = 5000
 
-export const quickToCut: RiskRule = ({ rounds }) => {
+export const shortDetectionRisk: RiskRule = ({ rounds }) => {
   const noReplyMs = rounds.intervalMs * rounds.failureThreshold
-  if (noReplyMs >= SWITCH_PAUSE_MS) return []
+  if (noReplyMs >= SWITCH_RESTART_MS) return []
   return [
     {
       code: 'quick-to-cut',
-      sentence: `A host counts as dead after ${spell(noReplyMs)} with no reply: a network switch can take longer than that to restart.`,
-      remedy: `Raise \`rounds.interval\` or \`rounds.failureThreshold\` so that their product is at least ${spell(SWITCH_PAUSE_MS)}, preferably ${spell(3 * SWITCH_PAUSE_MS)}.`,
+      sentence: `A host counts as dead after ${durationText(noReplyMs)} with no reply: a network switch can take longer than that to restart.`,
+      remedy: `Raise \`rounds.interval\` or \`rounds.failureThreshold\` so that their product is at least ${durationText(SWITCH_RESTART_MS)}, preferably ${durationText(3 * SWITCH_RESTART_MS)}.`,
     },
   ]
 }
 
 export const bootGraceShort: RiskRule = ({ hosts }) => {
-  const short = hosts.filter(({ levels, bootGraceMs }) => levels.length > 0 && bootGraceMs < QUICK_BOOT_MS)
+  const short = hosts.filter(({ levels, bootGraceMs }) => levels.length > 0 && bootGraceMs < MIN_BOOT_GRACE_MS)
   if (short.length === 0) return []
   const shortestMs = Math.min(...short.map(({ bootGraceMs }) => bootGraceMs))
   return [
     {
       code: 'boot-grace-short',
-      sentence: `${enumerate(short.map(({ name }) => name))} may be power-cycled again ${spell(shortestMs)} after being turned on, possibly while still booting.`,
+      sentence: `${joinNames(short.map(({ name }) => name))} may be power-cycled again ${durationText(shortestMs)} after being turned on, possibly while still booting.`,
       remedy: 'Raise `recovery.bootGrace` above the longest boot that you have seen, file system check included.',
     },
   ]
@@ -39,13 +39,13 @@ export const offHoldShort: RiskRule = ({ hosts }) => {
   return [
     {
       code: 'off-hold-short',
-      sentence: `The power of ${enumerate(short.map(({ name }) => name))} stays off for less than ${spell(SUPPLIES_DRAIN_MS)}, which may be too short to drain a power supply.`,
+      sentence: `The power of ${joinNames(short.map(({ name }) => name))} stays off for less than ${durationText(SUPPLIES_DRAIN_MS)}, which may be too short to drain a power supply.`,
       remedy: 'Set `recovery.offHold` to `10s` or more.',
     },
   ]
 }
 
-export const dayLimitFirst: RiskRule = ({ recovery }) => {
+export const dailyLimitTooLowRisk: RiskRule = ({ recovery }) => {
   if (recovery.maxCyclesPerOutage <= recovery.maxCyclesPerDay) return []
   return [
     {

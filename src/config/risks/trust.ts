@@ -1,13 +1,13 @@
 import { isRecord } from '../../core/json.ts'
 import { listOf } from '../path.ts'
-import { oddityOf, type Secret, SecretMissing, secretsOf } from '../secret.ts'
-import { configured, type Risk, type RiskRule } from './risk.ts'
+import { findSecretProblem, type Secret, SecretMissing, secretsOf } from '../secret.ts'
+import { configuredComponents, type Risk, type RiskRule } from './risk.ts'
 
 const OTHERS_WRITE = 0o002
 const OTHERS_READ = 0o004
 
 export const tlsUnverified: RiskRule = (configuration) => {
-  return configured(configuration).flatMap(({ name, settings }): Risk[] => {
+  return configuredComponents(configuration).flatMap(({ name, settings }): Risk[] => {
     if (secretsOf(settings).length === 0 || !skipsVerification(settings)) return []
     return [
       {
@@ -30,7 +30,7 @@ function skipsVerification(settings: unknown): boolean {
 
 export const secretMissing: RiskRule = (configuration, { revealSecrets = false }) => {
   if (!revealSecrets) return []
-  return configured(configuration).flatMap(({ name, settings }) =>
+  return configuredComponents(configuration).flatMap(({ name, settings }) =>
     secretsOf(settings).flatMap(({ path, secret }): Risk[] => {
       try {
         secret.reveal()
@@ -49,11 +49,11 @@ export const secretMissing: RiskRule = (configuration, { revealSecrets = false }
 /**
  * Warns about invalid characters and stray whitespace in secrets, which would otherwise only show up as a failed login.
  */
-export const secretOdd: RiskRule = (configuration, { revealSecrets = false }) => {
+export const malformedSecretRisk: RiskRule = (configuration, { revealSecrets = false }) => {
   if (!revealSecrets) return []
-  return configured(configuration).flatMap(({ name, settings }) =>
+  return configuredComponents(configuration).flatMap(({ name, settings }) =>
     secretsOf(settings).flatMap(({ path, secret }): Risk[] => {
-      const oddity = whatIsOdd(secret)
+      const oddity = inspectSecret(secret)
       if (oddity === undefined) return []
       const from = 'env' in secret.source ? secret.source.env : secret.source.file
       return [
@@ -67,9 +67,9 @@ export const secretOdd: RiskRule = (configuration, { revealSecrets = false }) =>
   )
 }
 
-function whatIsOdd(secret: Secret): ReturnType<typeof oddityOf> {
+function inspectSecret(secret: Secret): ReturnType<typeof findSecretProblem> {
   try {
-    return oddityOf(secret.reveal(), secret.form)
+    return findSecretProblem(secret.reveal(), secret.form)
   } catch (error) {
     if (error instanceof SecretMissing) return undefined
     throw error
@@ -77,7 +77,7 @@ function whatIsOdd(secret: Secret): ReturnType<typeof oddityOf> {
 }
 
 export const secretReadable: RiskRule = (configuration, { fileMode }) => {
-  const files = configured(configuration).flatMap(({ settings }) =>
+  const files = configuredComponents(configuration).flatMap(({ settings }) =>
     secretsOf(settings).flatMap(({ secret }) => ('file' in secret.source ? [secret.source.file] : [])),
   )
   return [...new Set(files)].flatMap((file): Risk[] => {

@@ -1,30 +1,30 @@
-import { comebacksOf } from '../../core/ups/risks.ts'
+import { restartMethodsOf } from '../../core/ups/risks.ts'
 import { toPolicy } from '../policy.ts'
-import { enumerate, type RiskRule } from './risk.ts'
+import { joinNames, type RiskRule } from './risk.ts'
 
 /**
  * Warns if no host is listed under `ups.hosts`. The watchdog cannot guess what a UPS powers, so it only monitors it.
  */
-export const powerFailureWatched: RiskRule = ({ ups, hosts }) => {
+export const upsWithoutHostsRisk: RiskRule = ({ ups, hosts }) => {
   if (ups === undefined || ups.policy.hosts.length > 0) return []
   const units = ups.units.map(({ name }) => name)
   const host = hosts[0]?.name ?? 'HOST'
   return [
     {
       code: 'power-failure-watched',
-      sentence: `${enumerate(units)} ${units.length === 1 ? 'is' : 'are'} monitored, but nothing will be shut down in a power failure, because no host is listed under \`ups.hosts\`.`,
+      sentence: `${joinNames(units)} ${units.length === 1 ? 'is' : 'are'} monitored, but nothing will be shut down in a power failure, because no host is listed under \`ups.hosts\`.`,
       remedy: `List the hosts that it powers, such as \`hosts: [{ host: ${host}, units: [${units[0]}] }]\` under \`ups\`.`,
     },
   ]
 }
 
-export const noWayDown: RiskRule = ({ ups }) => {
+export const noShutdownMethodRisk: RiskRule = ({ ups }) => {
   const stuck = ups?.policy.hosts.filter(({ shutdownBy }) => shutdownBy.length === 0).map(({ host }) => host) ?? []
   if (stuck.length === 0) return []
   return [
     {
       code: 'no-way-down',
-      sentence: `On battery there is no way to shut ${enumerate(stuck)} down: ${stuck.length === 1 ? 'it runs' : 'they run'} until the battery is empty.`,
+      sentence: `On battery there is no way to shut ${joinNames(stuck)} down: ${stuck.length === 1 ? 'it runs' : 'they run'} until the battery is empty.`,
       remedy: 'Add the API of the cluster under `proxmox`, with `ssh` for when it has no quorum.',
     },
   ]
@@ -34,13 +34,13 @@ export const noWayDown: RiskRule = ({ ups }) => {
  * Warns about hosts that cannot be started after a power failure. It uses the same logic as `ups plan`, but cannot ask
  * Proxmox for the nodes' MAC addresses.
  */
-export const noWayBack: RiskRule = (configuration, { ownAddresses }) => {
+export const noStartMethodRisk: RiskRule = (configuration, { ownAddresses }) => {
   const { ups, hosts } = toPolicy(configuration, ownAddresses)
   if (ups === undefined) return []
   const clusters = configuration.proxmox.map(({ cluster }) => ({
     nodes: hosts.filter((host) => host.cluster === cluster).map(({ name }) => ({ node: name, host: name })),
   }))
-  return [...comebacksOf(ups, hosts, clusters).values()].flatMap((comeback) => {
+  return [...restartMethodsOf(ups, hosts, clusters).values()].flatMap((comeback) => {
     if (comeback.by !== 'nothing') return []
     const { sentence, remedy } = comeback
     return [{ code: 'no-way-back' as const, sentence: `After a power failure ${sentence}`, remedy }]

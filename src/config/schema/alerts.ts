@@ -7,7 +7,7 @@ import { section } from './section.ts'
 const MINUTE_MS = 60_000
 const DAY_MS = 86_400_000
 const MAX_TIMER_MS = 20 * DAY_MS
-const MAX = 1000
+const MAX_ENTRIES = 1000
 
 /** The schema of a label matcher such as `host=~"pve.*"`. */
 export const matcher = () =>
@@ -97,17 +97,17 @@ export const alerts = section({
     .describe('The sender named in messages. Default: the name of this machine.'),
   receivers: z
     .array(receiver)
-    .max(MAX)
+    .max(MAX_ENTRIES)
     .prefault([])
     .describe('Named chains of channels. Default: one receiver, `everybody`, that notifies all channels at once.'),
   routes: z
     .array(route)
-    .max(MAX)
+    .max(MAX_ENTRIES)
     .prefault([])
     .describe('Rules that send alerts to receivers. An alert that matches no route goes to the first receiver.'),
   inhibit: z
     .array(inhibition)
-    .max(MAX)
+    .max(MAX_ENTRIES)
     .prefault([])
     .describe(
       'Rules that mute alerts while another alert is firing. A dead host always inhibits the alerts of its guests and services.',
@@ -133,7 +133,7 @@ export const alerts = section({
     .describe('URL of your copy of the runbook; the watchdog’s own alerts link to it.'),
   disable: z
     .array(z.string().min(1))
-    .max(MAX)
+    .max(MAX_ENTRIES)
     .prefault([])
     .describe('Names of the watchdog’s own alerts that are never raised (docs/codes.md).'),
   drill: section({

@@ -9,7 +9,7 @@ export const URL_CHANNEL = 'url'
 const HOUR_MS = 3_600_000
 
 /** The keys that all channel types have. */
-const ownKeys = () => ({
+const commonKeys = () => ({
   name: entryName().describe('Name of the channel. Receivers refer to it by this name.'),
   local: z
     .boolean()
@@ -29,7 +29,7 @@ const ownKeys = () => ({
 })
 
 /** A parsed channel. For the type `url`, the integration is only known once the secret URL has been read. */
-export type ParsedChannel = Readonly<z.output<z.ZodObject<ReturnType<typeof ownKeys>>> & { type: string }>
+export type ParsedChannel = Readonly<z.output<z.ZodObject<ReturnType<typeof commonKeys>>> & { type: string }>
 
 /** Returns the schema of a channel, which combines the common keys with those of each type. */
 export function channel(channels: Registries['channels']) {
@@ -38,10 +38,10 @@ export function channel(channels: Registries['channels']) {
       if (key in declaration.schema.shape) throw new TypeError(`channel ${declaration.type} declares the key ${key}`)
     }
     const type = z.literal(declaration.type).describe('The notification service or protocol to use.')
-    return declaration.schema.safeExtend({ ...ownKeys(), type })
+    return declaration.schema.safeExtend({ ...commonKeys(), type })
   })
   const byUrl = z.strictObject({
-    ...ownKeys(),
+    ...commonKeys(),
     type: z.literal(URL_CHANNEL).describe('The scheme of the URL selects the integration.'),
     url: secret('token').describe(
       'The whole channel as one URL, such as `discord://TOKEN@ID`, `ntfy://HOST/TOPIC`, `telegram://TOKEN@telegram?chats=ID`, `gotify://HOST/TOKEN`, `pushover://shoutrrr:TOKEN@USER`, `slack://hook:A-B-C@webhook`, `smtp://USER:PASSWORD@HOST/?from=A&to=B`. The whole URL is a secret, because it contains one.',

@@ -6,7 +6,7 @@ import { probeList } from './probes.ts'
 import { section } from './section.ts'
 
 const DAY_MS = 86_400_000
-const MAX = 256
+const MAX_ENTRIES = 256
 
 /** Returns the schema of an external service that receives heartbeats and raises an alarm when they stop. */
 export function heartbeat(heartbeats: Registries['heartbeats']) {
@@ -50,7 +50,7 @@ export function deadman(probes: Registries['probes']) {
   return section({
     expect: z
       .array(expectation)
-      .max(MAX)
+      .max(MAX_ENTRIES)
       .prefault([])
       .describe(
         'Senders whose heartbeats are expected. One that stops sending, or says that it is unhealthy, is reported through the channels.',
@@ -63,7 +63,7 @@ export function deadman(probes: Registries['probes']) {
           probes: probeList(probes, ['https']).describe('The probes to run in each round.'),
         }),
       )
-      .max(MAX)
+      .max(MAX_ENTRIES)
       .prefault([])
       .describe('Addresses to probe from outside, so that you are notified even if the whole site is down.'),
   })

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { NO_NODE } from '../../core/state/policy.ts'
-import type { Finding } from '../checks/finding.ts'
+import type { ConfigFinding } from '../checks/finding.ts'
 import type { Registries } from '../registry.ts'
 import { entryName, macAddress, networkAddress, port } from '../values.ts'
 import { outletNumber } from './power-devices.ts'
@@ -73,7 +73,9 @@ export function host(probes: Registries['probes']) {
 }
 
 /** Refuses two hosts of one cluster that name the same node. */
-export function sharedNodeFindings(hosts: readonly { name: string; cluster: string; node?: string }[]): Finding[] {
+export function sharedNodeFindings(
+  hosts: readonly { name: string; cluster: string; node?: string }[],
+): ConfigFinding[] {
   const owners = new Map<string, string>()
   return hosts.flatMap(({ name, cluster, node }, index) => {
     if (node === undefined || node === NO_NODE) return []

@@ -7,8 +7,8 @@ const account = {
   username: z.string().min(1).optional().describe('The username to log in with.'),
   password: secret('token').optional().describe('The password or access token of that user. Read access is enough.'),
 }
-const isWhole = ({ username, password }: { username?: unknown; password?: unknown }) => !username === !password
-const HALF_A_LOGIN = 'a login needs both username and password'
+const isCompleteLogin = ({ username, password }: { username?: unknown; password?: unknown }) => !username === !password
+const INCOMPLETE_LOGIN = 'a login needs both username and password'
 
 const repository = section({
   url: z
@@ -20,7 +20,7 @@ const repository = section({
     .describe('URL of the repository: `https://`, `http://` or `file://`.'),
   branch: z.string().min(1).optional().describe('The branch to check, if not the default one.'),
   ...account,
-}).refine(isWhole, HALF_A_LOGIN)
+}).refine(isCompleteLogin, INCOMPLETE_LOGIN)
 
 const registry = section({
   registry: z
@@ -37,7 +37,7 @@ const registry = section({
     .describe('The URL to query instead, such as a mirror or the same host over `http://`.'),
   tls: pinning().optional(),
   ...account,
-}).refine(isWhole, HALF_A_LOGIN)
+}).refine(isCompleteLogin, INCOMPLETE_LOGIN)
 
 export const images = section({
   paths: z.array(z.string().min(1)).prefault([]).describe('Folders and files to search for image references.'),

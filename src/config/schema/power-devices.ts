@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { Registries } from '../registry.ts'
-import { entryName, isUsableKey, UNUSABLE_KEY } from '../values.ts'
+import { entryName, isUsableKey, RESERVED_NAME_MESSAGE } from '../values.ts'
 import { section } from './section.ts'
 
 export const DEFAULT_MAX_WATTS = 150
@@ -14,7 +14,7 @@ export const outletNumber = () =>
       z
         .string()
         .regex(/^(?!\s)[^\p{Cc}]{1,128}(?<!\s)$/u, 'the name of an outlet is expected, without space around it')
-        .refine(isUsableKey, UNUSABLE_KEY),
+        .refine(isUsableKey, RESERVED_NAME_MESSAGE),
     ])
     .transform(String)
 
@@ -38,7 +38,7 @@ const outlet = section({
 })
 
 /** The keys that all power devices have. */
-const ownKeys = {
+const commonKeys = {
   name: entryName().describe('Name of the device. Hosts refer to it by this name.'),
   outlets: z
     .array(outlet)
@@ -47,7 +47,7 @@ const ownKeys = {
     .describe('Outlets that need a label, protection or a limit. Other outlets do not need to be listed.'),
 }
 
-export type ParsedDevice = Readonly<z.output<z.ZodObject<typeof ownKeys>> & { driver: string }>
+export type ParsedDevice = Readonly<z.output<z.ZodObject<typeof commonKeys>> & { driver: string }>
 
 /** Returns the schema of a power device, which combines the common keys with those of each driver. */
 export function powerDevice(drivers: Registries['drivers']) {
@@ -57,7 +57,7 @@ export function powerDevice(drivers: Registries['drivers']) {
       if (key in declaration.schema.shape) throw new TypeError(`driver ${declaration.driver} declares the key ${key}`)
     }
     const driver = z.literal(declaration.driver).describe('The driver that controls the device.')
-    return declaration.schema.safeExtend({ ...ownKeys, driver })
+    return declaration.schema.safeExtend({ ...commonKeys, driver })
   })
   return z.discriminatedUnion('driver', variants as never)
 }

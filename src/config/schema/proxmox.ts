@@ -5,7 +5,7 @@ import { section } from './section.ts'
 
 const MINUTE_MS = 60_000
 const DAY_MS = 1440 * MINUTE_MS
-const MAX = 64
+const MAX_ENTRIES = 64
 
 const TOKEN_ID = /^[^\s@!=]+@[A-Za-z][\w.-]*![A-Za-z][\w.-]*$/
 const USER = /^[^\s@!=]+@[A-Za-z][\w.-]*$/
@@ -44,7 +44,7 @@ const cluster = section({
   endpoints: z
     .array(endpoint)
     .min(1, 'at least one endpoint is expected')
-    .max(MAX)
+    .max(MAX_ENTRIES)
     .describe('The API endpoints. List every node, so that each can report its own view of the cluster.'),
   token: section({
     id: z
@@ -80,7 +80,7 @@ const cluster = section({
 
 export const proxmox = z
   .array(cluster)
-  .max(MAX)
+  .max(MAX_ENTRIES)
   .prefault([])
   .describe('Proxmox clusters to monitor through their API, including membership, guests, storage and backups.')
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { USUAL_STATE_DIRECTORY } from '../locate.ts'
+import { DEFAULT_STATE_DIRECTORY } from '../locate.ts'
 import { duration } from '../values.ts'
 import { section } from './section.ts'
 
@@ -17,7 +17,7 @@ export const mode = z
 export const stateDirectory = z
   .string()
   .min(1)
-  .default(USUAL_STATE_DIRECTORY)
+  .default(DEFAULT_STATE_DIRECTORY)
   .describe(
     'The directory for the state, the control socket and the records of outlets that are off. It must survive a reboot. A relative path is resolved against the folder of this file. If it is not set, systemd’s STATE_DIRECTORY is used.',
   )

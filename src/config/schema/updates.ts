@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { Window } from '../../core/state/features/updates.ts'
+import type { UpdateWindow } from '../../core/state/features/updates.ts'
 import { parseWindow } from '../../core/updates/windows.ts'
 import { duration, timeZone } from '../values.ts'
 import { matcher } from './alerts.ts'
@@ -7,16 +7,16 @@ import { section } from './section.ts'
 
 const MINUTE_MS = 60_000
 const DAY_MS = 86_400_000
-const MAX = 1000
+const MAX_ENTRIES = 1000
 const WINDOW_EXPECTED =
   'a window such as "saturday 02:00-05:00", "mon-fri 22:00-01:00" or "daily 03:00-04:00" is expected'
 
 const window = z
   .string({ error: WINDOW_EXPECTED })
   .refine((text) => parseWindow(text) !== undefined, WINDOW_EXPECTED)
-  .transform((text) => parseWindow(text) as Window)
+  .transform((text) => parseWindow(text) as UpdateWindow)
 
-const names = () => z.array(z.string().min(1)).max(MAX)
+const names = () => z.array(z.string().min(1)).max(MAX_ENTRIES)
 const deadline = (usual: string) => duration(MINUTE_MS, DAY_MS).prefault(usual)
 
 export const updates = section({
@@ -26,14 +26,14 @@ export const updates = section({
     .describe('The hosts to update, in this order. Default: all hosts of the Proxmox clusters that have `ssh`.'),
   windows: z
     .array(window)
-    .max(MAX)
+    .max(MAX_ENTRIES)
     .prefault([])
     .describe('When the update of a host may begin, such as `saturday 02:00-05:00`. Default: at any time.'),
   timeZone: timeZone().optional().describe('Time zone of the windows. Default: this machine’s time zone.'),
   automatic: z.boolean().default(false).describe('Start a run whenever a window opens.'),
   blockingAlerts: z
     .array(matcher())
-    .max(MAX)
+    .max(MAX_ENTRIES)
     .prefault(['severity="critical"'])
     .describe('No host update starts while a firing alert matches one of these. Silenced alerts do not count.'),
   canary: section({

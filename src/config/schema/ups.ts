@@ -5,7 +5,7 @@ import { section } from './section.ts'
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
-const MAX = 64
+const MAX_ENTRIES = 64
 
 const percent = () => z.number().min(0).max(100)
 
@@ -38,7 +38,7 @@ const unit = section(
   { deadMs: 'deadAfter' },
 )
 
-const fed = section({
+const poweredHost = section({
   host: z.string().min(1).describe('Name of a host.'),
   units: z
     .array(z.string().min(1))
@@ -80,8 +80,12 @@ export const stage = section(
     runtimeBelowMs: duration(0, 24 * HOUR_MS)
       .optional()
       .describe('The stage begins when the estimated runtime of the UPS falls below this.'),
-    shedTags: z.array(z.string().min(1)).max(MAX).prefault([]).describe('Guests with one of these tags are shut down.'),
-    hosts: z.array(z.string().min(1)).max(MAX).prefault([]).describe('Hosts that are shut down, guests first.'),
+    shedTags: z
+      .array(z.string().min(1))
+      .max(MAX_ENTRIES)
+      .prefault([])
+      .describe('Guests with one of these tags are shut down.'),
+    hosts: z.array(z.string().min(1)).max(MAX_ENTRIES).prefault([]).describe('Hosts that are shut down, guests first.'),
   },
   { shedTags: 'shed' },
 ).refine((given) => (given.afterMs ?? given.chargeBelowPercent ?? given.runtimeBelowMs) !== undefined, {
@@ -93,11 +97,15 @@ const stages = () => z.array(stage).max(16).optional()
 
 export const ups = section(
   {
-    units: z.array(unit).max(MAX).prefault([]).describe('The UPSes to monitor through upsd (Network UPS Tools).'),
-    hosts: z.array(fed).max(MAX).prefault([]).describe('Which host is powered by which UPS.'),
+    units: z
+      .array(unit)
+      .max(MAX_ENTRIES)
+      .prefault([])
+      .describe('The UPSes to monitor through upsd (Network UPS Tools).'),
+    hosts: z.array(poweredHost).max(MAX_ENTRIES).prefault([]).describe('Which host is powered by which UPS.'),
     primary: z
       .array(z.string().min(1))
-      .max(MAX)
+      .max(MAX_ENTRIES)
       .prefault([])
       .describe('Hosts that shut down last and start first. Default: the first entry of `hosts`.'),
     stages: stages().describe(

@@ -1,8 +1,8 @@
 /**
  * Matches invisible characters such as byte order marks, direction marks and soft hyphens, but not zero-width joiners.
  */
-const UNSEEN = /(?![\u200c\u200d])\p{Cf}/gu
-const BLANKS = /(?! )\p{Zs}/gu
+const INVISIBLE_CHARACTERS = /(?![\u200c\u200d])\p{Cf}/gu
+const UNICODE_SPACES = /(?! )\p{Zs}/gu
 const HYPHENS = /[\u2010\u2011]/g
 /** Matches an en dash or minus sign that a word processor substituted for the `-` of a list entry. */
 const LIST_DASHES = /^( *)[\u2012-\u2015\u2212](?= )/gm
@@ -14,13 +14,13 @@ const FENCE = /^\s*(?:```|~~~)[\w-]*\s*$/
  * Normalizes text pasted from a web page, chat or word processor. It replaces unusual spaces and line endings, and
  * removes invisible characters and code fences. Line numbers are preserved.
  */
-export function asSeen(text: string): string {
+export function normalizePastedText(text: string): string {
   const plain = text
     // NUL bytes come from UTF-16 without a byte order mark that was decoded as UTF-8.
     .replaceAll('\0', '')
     .replaceAll(/\r\n?|[\u0085\u2028\u2029]/g, '\n')
-    .replaceAll(UNSEEN, '')
-    .replaceAll(BLANKS, ' ')
+    .replaceAll(INVISIBLE_CHARACTERS, '')
+    .replaceAll(UNICODE_SPACES, ' ')
     .replaceAll(HYPHENS, '-')
     .replaceAll(LIST_DASHES, '$1-')
   return withoutFence(plain)
@@ -45,9 +45,9 @@ const DASHES = /[\u2012-\u2015\u2212]/g
  * Normalizes a keyword, name or address. It strips surrounding spaces and quotes, and converts typographic dashes and
  * full-width letters to ASCII. Do not use it for free text.
  */
-export function plainWord(text: string): string {
+export function normalizeWord(text: string): string {
   const plain = text
-    .replaceAll(UNSEEN, '')
+    .replaceAll(INVISIBLE_CHARACTERS, '')
     .replaceAll(FULL_WIDTH, (letter) => String.fromCharCode(letter.charCodeAt(0) - 0xfee0))
     .replaceAll(HYPHENS, '-')
     .trim()

@@ -2,10 +2,10 @@
 export type Edit = { readonly index: number; readonly line: string; readonly words: string }
 
 /** The message for a leftover Markdown code fence. */
-export const FENCE_WORDS = 'this line is a Markdown code fence; delete it'
+export const CODE_FENCE_MESSAGE = 'this line is a Markdown code fence; delete it'
 
-export const DASH_WORDS = 'the dash that begins a list entry is missing'
-export const CLOSING_WORDS = 'the quotes or brackets are not balanced'
+export const MISSING_DASH_MESSAGE = 'the dash that begins a list entry is missing'
+export const UNBALANCED_MESSAGE = 'the quotes or brackets are not balanced'
 const KEY = /^(?:- +)*["']?[\w.-]+["']?\s*:(?:\s|$)/
 const BRACKETS = { '[': ']', '{': '}' } as const
 
@@ -18,16 +18,16 @@ export function editsOf(lines: readonly string[], index: number): Edit[] {
   const put = (changed: string, words: string) => {
     if (changed !== line) edits.push({ index, line: changed, words })
   }
-  if (/^(?:```|~~~)/.test(rest)) put('', FENCE_WORDS)
-  for (const changed of spaced(rest)) put(margin + changed, 'a space is missing')
+  if (/^(?:```|~~~)/.test(rest)) put('', CODE_FENCE_MESSAGE)
+  for (const changed of withMissingSpaces(rest)) put(margin + changed, 'a space is missing')
   const words = margin.includes('\t')
     ? 'the line is indented with a tab, but YAML allows only spaces'
     : 'the indentation does not match the surrounding lines'
   // An empty section would be accepted at any indentation, so moving it proves nothing.
   const isEmpty = /:$/.test(rest) && !lines[index + 1]?.startsWith(`${margin} `)
-  for (const width of isEmpty ? [] : margins(lines, index)) put(' '.repeat(width) + rest, words)
-  for (const width of dashMargins(lines, index, margin)) {
-    put(`${' '.repeat(width)}- ${rest}`, DASH_WORDS)
+  for (const width of isEmpty ? [] : nearbyIndents(lines, index)) put(' '.repeat(width) + rest, words)
+  for (const width of dashIndents(lines, index, margin)) {
+    put(`${' '.repeat(width)}- ${rest}`, MISSING_DASH_MESSAGE)
   }
   put(margin + withColon(rest), 'a colon is missing')
   put(
@@ -35,21 +35,22 @@ export function editsOf(lines: readonly string[], index: number): Edit[] {
     'a number takes a decimal point, not a comma',
   )
   put(line.replace(/(:\s+)#(?=\w)/, '$1'), 'everything after ` #` is a comment')
-  const next = written(lines, index, 1)[0]?.trim() ?? ''
+  const next = nearbyLines(lines, index, 1)[0]?.trim() ?? ''
   if (/^["{[]/.test(next) && /["\]}\w]$/.test(rest)) put(`${line},`, 'a comma is missing')
-  const closed = balanced(rest)
-  put(margin + closed, CLOSING_WORDS)
-  for (const width of closed === rest ? [] : margins(lines, index)) put(' '.repeat(width) + closed, CLOSING_WORDS)
+  const closed = closeBrackets(rest)
+  put(margin + closed, UNBALANCED_MESSAGE)
+  for (const width of closed === rest ? [] : nearbyIndents(lines, index))
+    put(' '.repeat(width) + closed, UNBALANCED_MESSAGE)
   put(line.replaceAll(/\[\s*(\w+: [^[\]{}]*?)\s*\]/g, '[{ $1 }]'), 'the settings of an entry go in { }')
   put(line.replaceAll(/(?<=[{,;]\s*\w+: [^\s,;{}]+)(?:\s*;\s*|\s+)(?=\w+: )/g, ', '), 'a comma is missing')
   put(margin + inBraces(rest), 'a nested setting must be in { } or on its own line')
-  put(margin + quoted(rest), 'this value contains special characters and must be quoted')
-  put(margin + straight(rest), 'these are typographic quotes instead of straight ones')
+  put(margin + quoteValue(rest), 'this value contains special characters and must be quoted')
+  put(margin + straightenQuotes(rest), 'these are typographic quotes instead of straight ones')
   return edits
 }
 
 /** Inserts the missing space in `name:pve1` and `-name: pve1`. */
-function spaced(rest: string): string[] {
+function withMissingSpaces(rest: string): string[] {
   const afterDash = rest.replace(/^-(?=[\w"'{[])/, '- ')
   const afterColon = (text: string) => text.replace(/^((?:- +)*[A-Za-z]\w*):(?=[^\s/])/, '$1: ')
   const within = afterDash.replaceAll(/([{,]\s*[A-Za-z]\w*):(?=[^\s/])/g, '$1: ')
@@ -57,13 +58,13 @@ function spaced(rest: string): string[] {
 }
 
 /** Returns the indentations of the nearby lines, before and after their dashes, nearest first. */
-function margins(lines: readonly string[], index: number): number[] {
-  const around = [...written(lines, index, -1), ...written(lines, index, 1).slice(0, 2)]
+function nearbyIndents(lines: readonly string[], index: number): number[] {
+  const around = [...nearbyLines(lines, index, -1), ...nearbyLines(lines, index, 1).slice(0, 2)]
   const found = around.flatMap((line) => {
     const [, blanks = '', dash = ''] = /^( *)((?:- +)*)/.exec(line) ?? []
     return dash === '' ? [blanks.length] : [blanks.length + dash.length, blanks.length]
   })
-  const above = written(lines, index, -1)[0] ?? ''
+  const above = nearbyLines(lines, index, -1)[0] ?? ''
   const deeper = /:\s*(?:#.*)?$/.test(above) ? [(/^ */.exec(above)?.[0].length ?? 0) + 2] : []
   // Top-level sections are not indented.
   const edge = /^\w+:/.test((lines[index] as string).trim()) ? [0] : []
@@ -71,7 +72,7 @@ function margins(lines: readonly string[], index: number): number[] {
 }
 
 /** Returns the nearest lines in one direction that are neither blank nor comments. */
-function written(lines: readonly string[], index: number, step: 1 | -1): string[] {
+function nearbyLines(lines: readonly string[], index: number, step: 1 | -1): string[] {
   const found: string[] = []
   for (let at = index + step; at >= 0 && at < lines.length && found.length < 6; at += step) {
     const line = lines[at] as string
@@ -80,9 +81,9 @@ function written(lines: readonly string[], index: number, step: 1 | -1): string[
   return found
 }
 
-function dashMargins(lines: readonly string[], index: number, margin: string): number[] {
+function dashIndents(lines: readonly string[], index: number, margin: string): number[] {
   if ((lines[index] as string).trim().startsWith('- ')) return []
-  const siblings = [...written(lines, index, 1), ...written(lines, index, -1)]
+  const siblings = [...nearbyLines(lines, index, 1), ...nearbyLines(lines, index, -1)]
   const dashes = siblings.flatMap((line) => /^( *)- /.exec(line)?.[1]?.length ?? [])
   return [...new Set([...(margin.length >= 2 ? [margin.length - 2] : []), ...dashes.slice(0, 2)])]
 }
@@ -96,7 +97,7 @@ function withColon(rest: string): string {
 }
 
 /** Returns the line with its open quote closed and its brackets matched. */
-export function balanced(line: string): string {
+export function closeBrackets(line: string): string {
   const [, code = '', comment = ''] = /^(.*?)(\s+#.*|\s*)$/.exec(line) ?? []
   let open = ''
   let quote = ''
@@ -121,7 +122,7 @@ export function balanced(line: string): string {
   if (quote === '' || open === '') return text + quote + ends + comment
   // Inside brackets, the quote most likely ends before the next comma or closing bracket.
   const rest = text.slice(quotedAt).replace(/(?=[,\]}])|$/, quote)
-  return balanced(text.slice(0, quotedAt) + rest + comment)
+  return closeBrackets(text.slice(0, quotedAt) + rest + comment)
 }
 
 /** Turns `http: port: 8000` into `http: { port: 8000 }`. */
@@ -130,13 +131,13 @@ function inBraces(rest: string): string {
 }
 
 /** Quotes the value on a line. This fixes values that contain `: ` or begin with a special character. */
-function quoted(rest: string): string {
+function quoteValue(rest: string): string {
   const [, key, value] = /^((?:- +)*["']?[\w.-]+["']?\s*:\s+)(\S.*?)\s*$/.exec(rest) ?? []
   if (key === undefined || value === undefined) return rest
   const bare = value.replaceAll(/^["'`]+|["'`]+$/g, '')
   return bare.includes('"') ? `${key}'${bare.replaceAll("'", "''")}'` : `${key}"${bare.replaceAll('\\', '\\\\')}"`
 }
 
-function straight(rest: string): string {
+function straightenQuotes(rest: string): string {
   return rest.replaceAll(/[“”„‟«»]/g, '"').replaceAll(/[‘’‚‛‹›]/g, "'")
 }

@@ -1,13 +1,13 @@
 import type { Problem } from '../problem.ts'
 import { mayBeSecret } from '../problems/shown-value.ts'
-import { asSeen } from './as-seen.ts'
-import { type Edit, FENCE_WORDS } from './edits.ts'
-import { fixSlips, type Judge, type Judged } from './find.ts'
-import { fixHabits } from './habits.ts'
+import { normalizePastedText } from './as-seen.ts'
+import { CODE_FENCE_MESSAGE, type Edit } from './edits.ts'
+import { type CheckResult, repairMistakes, type TextChecker } from './find.ts'
+import { fixRecurringMistakes } from './habits.ts'
 
-export type Explaining = {
+export type ExplainOptions = {
   readonly file: string
-  readonly judge: Judge
+  readonly judge: TextChecker
   /** The keys whose values may be quoted in a message, unless their names suggest a secret. */
   readonly knownKeys: ReadonlySet<string>
 }
@@ -16,51 +16,60 @@ export type Explaining = {
  * Returns one problem with a corrected line for each typing mistake, followed by the remaining problems. If the text
  * cannot be repaired, it reports only the first syntax error, because the others usually follow from it.
  */
-export function explainSlips(text: string, { file, judge, knownKeys }: Explaining): readonly Problem[] {
-  const merge = mergeLeftIn(text)
-  if (merge !== undefined) return [{ file, line: merge, column: 1, path: '', message: MERGE_WORDS }]
-  const fixed = fixHabits(text, judge)
+export function explainMistakes(text: string, { file, judge, knownKeys }: ExplainOptions): readonly Problem[] {
+  const merge = findMergeConflict(text)
+  if (merge !== undefined) return [{ file, line: merge, column: 1, path: '', message: MERGE_CONFLICT_MESSAGE }]
+  const fixed = fixRecurringMistakes(text, judge)
   const habits = fixed.habits.map(({ more, ...edit }): Problem => {
-    const { message, ...place } = slipProblem(edit, text, file, knownKeys)
+    const { message, ...place } = editProblem(edit, text, file, knownKeys)
     const others = more === 0 ? '' : more === 1 ? ' (likewise in another line)' : ` (likewise in ${more} other lines)`
     return { ...place, message: message + others }
   })
-  const { edits, judged } = fixSlips(fixed.text, judge)
-  const slips = edits.map((edit) => slipProblem(edit, fixed.text, file, knownKeys))
-  return [...habits, ...slips, ...rest(judged)]
+  const { edits, judged } = repairMistakes(fixed.text, judge)
+  const slips = edits.map((edit) => editProblem(edit, fixed.text, file, knownKeys))
+  return [...habits, ...slips, ...remainingProblems(judged)]
 }
 
-const MERGE_WORDS =
+const MERGE_CONFLICT_MESSAGE =
   'the file has an unresolved Git merge conflict here; keep one version, and delete the <<<, === and >>> lines'
 
 /** Returns the line number of an unresolved Git merge conflict, if there is one. */
-function mergeLeftIn(text: string): number | undefined {
+function findMergeConflict(text: string): number | undefined {
   const lines = text.split('\n')
   const index = lines.findIndex((line) => /^<{7}(?: |$)/.test(line))
   return index >= 0 && lines.some((line) => /^>{7}(?: |$)/.test(line)) ? index + 1 : undefined
 }
 
-function rest({ readable, problems }: Judged): readonly Problem[] {
+function remainingProblems({ readable, problems }: CheckResult): readonly Problem[] {
   return readable ? problems : problems.slice(0, 1)
 }
 
-function slipProblem({ index, line, words }: Edit, text: string, file: string, known: ReadonlySet<string>): Problem {
+function editProblem({ index, line, words }: Edit, text: string, file: string, known: ReadonlySet<string>): Problem {
   const before = text.split('\n')[index] ?? ''
   const column = before.length - before.trimStart().length + 1
-  const message = line === '' || line.trim().startsWith('#') ? words : `${words}; write \`${shownLine(line, known)}\``
+  const message = line === '' || line.trim().startsWith('#') ? words : `${words}; write \`${redactLine(line, known)}\``
   return { file, line: index + 1, column, path: '', message }
 }
 
-const UNSEEN_WORDS =
+const INVISIBLE_CHARACTERS_MESSAGE =
   'this line contains invisible or look-alike characters, probably pasted from a web page or word processor'
 
 /** Reports the first line with invisible or look-alike characters. It is for callers that do not normalize the text. */
-export function unseenProblem(text: string, file: string, knownKeys: ReadonlySet<string>): Problem | undefined {
-  const seen = asSeen(text).split('\n')
+export function findInvisibleCharacters(
+  text: string,
+  file: string,
+  knownKeys: ReadonlySet<string>,
+): Problem | undefined {
+  const seen = normalizePastedText(text).split('\n')
   const index = text.split(/\r\n?|\n/).findIndex((line, at) => line !== seen[at])
   if (index < 0) return undefined
   const line = seen[index] ?? ''
-  return slipProblem({ index, line, words: line === '' ? FENCE_WORDS : UNSEEN_WORDS }, text, file, knownKeys)
+  return editProblem(
+    { index, line, words: line === '' ? CODE_FENCE_MESSAGE : INVISIBLE_CHARACTERS_MESSAGE },
+    text,
+    file,
+    knownKeys,
+  )
 }
 
 const MAX_SHOWN = 120
@@ -74,7 +83,7 @@ const SECRET_WORD = /pass|secret|token|credential|community/i
  * Redacts a line for use in a message. It keeps the values of keys that are known not to be secret and replaces the
  * rest with dots, since a typo may have separated a password from its key.
  */
-function shownLine(line: string, known: ReadonlySet<string>): string {
+function redactLine(line: string, known: ReadonlySet<string>): string {
   const code = line.replace(/\s+#.*$/, '').trimEnd()
   const start = /^\s*(?:- +)*[[{\s]*/.exec(code)?.[0].length ?? 0
   const keys = [...code.matchAll(KEY)]

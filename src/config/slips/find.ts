@@ -1,34 +1,36 @@
 import type { Problem } from '../problem.ts'
 import { NOT_YAML } from '../yaml/sentences.ts'
-import { balanced, CLOSING_WORDS, type Edit, editsOf } from './edits.ts'
+import { closeBrackets, type Edit, editsOf, UNBALANCED_MESSAGE } from './edits.ts'
 
 /** The result of checking a text. `readable` is true if the text could be parsed into a document. */
-export type Judged = { readonly readable: boolean; readonly problems: readonly Problem[] }
+export type CheckResult = { readonly readable: boolean; readonly problems: readonly Problem[] }
 /** Checks a text. `parse` reports only YAML syntax errors, and `load` reports all problems. */
-export type Judge = { parse(text: string): Judged; load(text: string): Judged }
+export type TextChecker = { parse(text: string): CheckResult; load(text: string): CheckResult }
 
-export type Fixed = { readonly edits: readonly Edit[]; readonly judged: Judged }
-type Step = { readonly edit: Edit; readonly lines: readonly string[]; readonly judged: Judged }
+export type RepairResult = { readonly edits: readonly Edit[]; readonly judged: CheckResult }
+type Step = { readonly edit: Edit; readonly lines: readonly string[]; readonly judged: CheckResult }
 
-const MAX_SLIPS = 6
+const MAX_EDITS = 6
 const LINES_BEFORE = 20
 const LINES_AFTER = 3
 /** The search parses at most this many characters, which takes a fraction of a second on a small machine. */
-const MAX_READ = 150_000
+const MAX_PARSED_CHARACTERS = 150_000
 type Budget = { left: number }
 
 /**
  * Searches for line edits that repair the file, because the YAML parser's own errors rarely help. An edit is accepted
  * only if it removes problems and adds none. No edits are returned if the text remains invalid YAML.
  */
-export function fixSlips(text: string, judge: Judge): Fixed {
+export function repairMistakes(text: string, judge: TextChecker): RepairResult {
   const first = judge.load(text)
-  const budget = { left: MAX_READ }
+  const budget = { left: MAX_PARSED_CHARACTERS }
   const edits: Edit[] = []
   let lines: readonly string[] = text.split('\n')
   let judged = first
-  while (edits.length < MAX_SLIPS && judged.problems.length > 0) {
-    const step = isYaml(judged) ? rearranged(lines, judged, judge, budget) : readable(lines, judged, judge, budget)
+  while (edits.length < MAX_EDITS && judged.problems.length > 0) {
+    const step = isYaml(judged)
+      ? findStructureFix(lines, judged, judge, budget)
+      : findSyntaxFix(lines, judged, judge, budget)
     if (step === undefined) break
     edits.push(step.edit)
     lines = step.lines
@@ -38,7 +40,12 @@ export function fixSlips(text: string, judge: Judge): Fixed {
 }
 
 /** Returns the edit that makes its section valid YAML and leaves the fewest problems in the file. */
-function readable(lines: readonly string[], judged: Judged, judge: Judge, budget: Budget): Step | undefined {
+function findSyntaxFix(
+  lines: readonly string[],
+  judged: CheckResult,
+  judge: TextChecker,
+  budget: Budget,
+): Step | undefined {
   const brokenAt = firstLine(judged)
   let best: Step | undefined
   for (const edit of likelyEdits(lines, brokenAt - 1)) {
@@ -56,7 +63,7 @@ function readable(lines: readonly string[], judged: Judged, judge: Judge, budget
     const isFurther = isYaml(now) || firstLine(now) > Math.max(brokenAt, edit.index + 1)
     // An edit is rejected if the line now parses but still has a problem.
     if (!isFurther || now.problems.some(({ line }) => line === edit.index + 1)) continue
-    if (best === undefined || weight(now) < weight(best.judged)) best = { edit, lines: edited, judged: now }
+    if (best === undefined || problemScore(now) < problemScore(best.judged)) best = { edit, lines: edited, judged: now }
     if (now.problems.length === 0) break
   }
   return best
@@ -68,8 +75,8 @@ function readable(lines: readonly string[], judged: Judged, judge: Judge, budget
  */
 function* likelyEdits(lines: readonly string[], brokenAt: number): Generator<Edit> {
   for (const [index, line] of lines.slice(0, brokenAt + 1).entries()) {
-    const closed = balanced(line)
-    if (closed !== line) yield { index, line: closed, words: CLOSING_WORDS }
+    const closed = closeBrackets(line)
+    if (closed !== line) yield { index, line: closed, words: UNBALANCED_MESSAGE }
   }
   const from = Math.min(brokenAt + LINES_AFTER, lines.length - 1)
   const order = [brokenAt, brokenAt - 1]
@@ -84,7 +91,12 @@ const MAX_PLACES = 8
 /**
  * Looks for an edit to a file that is valid YAML but has the wrong structure, such as a list entry without its dash.
  */
-function rearranged(lines: readonly string[], judged: Judged, judge: Judge, budget: Budget): Step | undefined {
+function findStructureFix(
+  lines: readonly string[],
+  judged: CheckResult,
+  judge: TextChecker,
+  budget: Budget,
+): Step | undefined {
   const before = new Set(judged.problems.map(keyOf))
   const misplaced = judged.problems.filter(({ message, value = '', suggestion, instead }) => {
     const isUnderstood = suggestion !== undefined || (instead !== undefined && value !== 'a map')
@@ -116,15 +128,18 @@ function sectionAt(lines: readonly string[], index: number): [number, number] {
 }
 
 /** Reports whether a text improved. If it was already valid YAML, it must not have gained any new problem. */
-export function isOnlyBetter(now: Judged, before: Judged): boolean {
+export function isImprovement(now: CheckResult, before: CheckResult): boolean {
   const known = new Set(before.problems.map(keyOf))
-  return weight(now) < weight(before) && (!isYaml(before) || now.problems.every((one) => known.has(keyOf(one))))
+  return (
+    problemScore(now) < problemScore(before) && (!isYaml(before) || now.problems.every((one) => known.has(keyOf(one))))
+  )
 }
 
-const isYaml = ({ problems }: Judged) => !problems.some(({ message }) => message.startsWith(NOT_YAML))
-const firstLine = ({ problems }: Judged) => Math.min(...problems.map(({ line }) => line ?? 1))
+const isYaml = ({ problems }: CheckResult) => !problems.some(({ message }) => message.startsWith(NOT_YAML))
+const firstLine = ({ problems }: CheckResult) => Math.min(...problems.map(({ line }) => line ?? 1))
 /** Scores a result, lower being better. Invalid YAML scores worst, because its other problems are still unknown. */
-const weight = (judged: Judged) => judged.problems.length + (isYaml(judged) ? 0 : 1000 - firstLine(judged) / 1000)
+const problemScore = (judged: CheckResult) =>
+  judged.problems.length + (isYaml(judged) ? 0 : 1000 - firstLine(judged) / 1000)
 const keyOf = ({ line, message }: Problem) => `${line} ${message}`
 
 function spend(budget: Budget, characters: number): boolean {

@@ -1,16 +1,16 @@
-import { DASH_WORDS, type Edit } from './edits.ts'
-import { isOnlyBetter, type Judge, type Judged } from './find.ts'
+import { type Edit, MISSING_DASH_MESSAGE } from './edits.ts'
+import { type CheckResult, isImprovement, type TextChecker } from './find.ts'
 
 /** A mistake that recurs throughout a file, caused by habits from another format or by copying from a screen. */
-type Habit = { readonly words: string; readonly without: (lines: readonly string[]) => readonly string[] }
+type RecurringMistake = { readonly words: string; readonly without: (lines: readonly string[]) => readonly string[] }
 
 /** The fix for the first affected line. `more` counts the other affected lines. */
-export type FixedHabit = Edit & { readonly more: number }
+export type RecurringFix = Edit & { readonly more: number }
 
 const eachLine = (pattern: RegExp, instead: string) => (lines: readonly string[]) =>
   lines.map((line) => line.replace(pattern, instead))
 
-const HABITS: readonly Habit[] = [
+const RECURRING_MISTAKES: readonly RecurringMistake[] = [
   { words: 'the text was copied with its line numbers; remove them', without: withoutNumbers },
   { words: 'the text was copied with a prefix on each line; remove it', without: withoutPrefix },
   { words: 'this line is a shell command; delete it', without: withoutShell },
@@ -18,32 +18,32 @@ const HABITS: readonly Habit[] = [
   { words: 'a comment begins with `#`', without: eachLine(/^(\s*|[^"']*\s)(?:\/\/|;)(?=\s|$)/, '$1#') },
   { words: 'each entry of a list begins with `- `', without: eachLine(/^(\s*)(?:[*+•·‣◦▪]|\d+[.)])\s+(?=\S)/, '$1- ') },
   { words: 'a space is missing after the dash', without: eachLine(/^(\s*)-(?=[\w"'{])/, '$1- ') },
-  { words: DASH_WORDS, without: eachLine(/^( *) {2}(?=name:\s)/, '$1- ') },
+  { words: MISSING_DASH_MESSAGE, without: eachLine(/^( *) {2}(?=name:\s)/, '$1- ') },
   { words: 'the line is indented with a tab, but YAML allows only spaces', without: withoutTabs },
   { words: 'a line must not end with a comma or a semicolon', without: eachLine(/(?<=[^\s,;])[,;]\s*$/, '') },
   {
     words: 'a key and its value must be separated by a colon and a space',
     without: eachLine(/^(\s*(?:- +)*[A-Za-z]\w*)\s*=\s*/, '$1: '),
   },
-  { words: 'the keys of a list entry must line up with its first key, not with the dash', without: withoutShallowKeys },
+  { words: 'the keys of a list entry must line up with its first key, not with the dash', without: reindentEntryKeys },
 ]
 
 /** Fixes the mistakes that must be corrected in many lines at once. Line numbers are preserved. */
-export function fixHabits(
+export function fixRecurringMistakes(
   text: string,
-  judge: Judge,
-): { readonly habits: readonly FixedHabit[]; readonly text: string } {
-  const habits: FixedHabit[] = []
+  judge: TextChecker,
+): { readonly habits: readonly RecurringFix[]; readonly text: string } {
+  const habits: RecurringFix[] = []
   let lines: readonly string[] = text.split('\n')
-  let judged: Judged | undefined
-  for (const { words, without } of HABITS) {
+  let judged: CheckResult | undefined
+  for (const { words, without } of RECURRING_MISTAKES) {
     const changed = without(lines)
     const places = changed.flatMap((line, index) => (line === lines[index] ? [] : [index]))
     const [index] = places
     if (index === undefined) continue
     judged ??= judge.load(text)
     const now = judge.load(changed.join('\n'))
-    if (!isOnlyBetter(now, judged)) continue
+    if (!isImprovement(now, judged)) continue
     habits.push({ index, line: changed[index] as string, words, more: places.length - 1 })
     lines = changed
     judged = now
@@ -51,19 +51,19 @@ export function fixHabits(
   return { habits, text: lines.join('\n') }
 }
 
-const isWritten = (line: string) => line.trim() !== ''
+const isNonBlank = (line: string) => line.trim() !== ''
 
 /** Removes line numbers copied from an editor, `cat -n` or `grep -n`. */
 function withoutNumbers(lines: readonly string[]): readonly string[] {
-  const numbers = lines.filter(isWritten).map((line) => Number(/^\s*(\d+)(?=[\s:|]|$)/.exec(line)?.[1]))
+  const numbers = lines.filter(isNonBlank).map((line) => Number(/^\s*(\d+)(?=[\s:|]|$)/.exec(line)?.[1]))
   const areCounted = numbers.every((number, index) => index === 0 || number > (numbers[index - 1] as number))
   return areCounted && numbers.length > 1 ? lines.map((line) => line.replace(/^\s*\d+(?:[\s:|]|$)/, '')) : lines
 }
 
 /** Removes a prefix from every line, such as `>` from a quoted mail or `+` from a diff. */
 function withoutPrefix(lines: readonly string[]): readonly string[] {
-  const sign = /^[>+|]/.exec(lines.find(isWritten) ?? '')?.[0]
-  if (sign === undefined || !lines.filter(isWritten).every((line) => line.startsWith(sign))) return lines
+  const sign = /^[>+|]/.exec(lines.find(isNonBlank) ?? '')?.[0]
+  if (sign === undefined || !lines.filter(isNonBlank).every((line) => line.startsWith(sign))) return lines
   const isSpaced = lines.every((line) => line.length < 2 || line[1] === ' ')
   return lines.map((line) => line.slice(isSpaced ? 2 : 1))
 }
@@ -101,12 +101,12 @@ function withoutTabs(lines: readonly string[]): readonly string[] {
 /**
  * Indents keys that are aligned with the dash of their list entry instead of its first key, along with their children.
  */
-function withoutShallowKeys(lines: readonly string[]): readonly string[] {
+function reindentEntryKeys(lines: readonly string[]): readonly string[] {
   let dashAt = 0
   let isShifted = false
   return lines.map((line) => {
     const [, margin = '', dash] = /^( *)(- )?/.exec(line) ?? []
-    if (!isWritten(line)) return line
+    if (!isNonBlank(line)) return line
     if (dash !== undefined && !(isShifted && margin.length > dashAt)) {
       dashAt = margin.length
       isShifted = false

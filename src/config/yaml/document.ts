@@ -1,7 +1,7 @@
 import { LineCounter } from 'yaml'
 import { formatPath, type Path } from '../path.ts'
 import type { Problem } from '../problem.ts'
-import { MAX_SLIPS, parseYaml, type Slip } from './parse.ts'
+import { MAX_SYNTAX_ERRORS, parseYaml, type YamlError } from './parse.ts'
 import { plainData, type ReadScalar } from './plain.ts'
 import { yamlSentence } from './sentences.ts'
 
@@ -21,13 +21,13 @@ export type SourceDocument = {
 }
 
 /** `document` is undefined if the text cannot be parsed. Duplicate keys are reported but still yield a document. */
-export type ReadDocument = { readonly document?: SourceDocument; readonly problems: readonly Problem[] }
+export type DocumentResult = { readonly document?: SourceDocument; readonly problems: readonly Problem[] }
 
 /** Parses a YAML text and never throws. A value used through an alias has the position of the anchor's definition. */
-export function readDocument(text: string, file: string, scalar?: ReadScalar): ReadDocument {
-  const whole = (message: string): ReadDocument => ({ problems: [{ file, path: '', message }] })
+export function readDocument(text: string, file: string, scalar?: ReadScalar): DocumentResult {
+  const whole = (message: string): DocumentResult => ({ problems: [{ file, path: '', message }] })
   const bytes = Buffer.byteLength(text)
-  if (bytes > MAX_FILE_BYTES) return whole(tooLarge(bytes))
+  if (bytes > MAX_FILE_BYTES) return whole(tooLargeMessage(bytes))
   const lines = new LineCounter()
   const at = (offset: number) => {
     const { line, col } = lines.linePos(offset)
@@ -49,7 +49,7 @@ export function readDocument(text: string, file: string, scalar?: ReadScalar): R
     problems.push({ file, ...at(trouble.offset), path: formatPath(trouble.path), message: trouble.message })
   }
   if (plain.troubles.length > MAX_PROBLEMS) {
-    problems.push({ file, path: '', message: andMore(plain.troubles.length - MAX_PROBLEMS) })
+    problems.push({ file, path: '', message: moreErrorsMessage(plain.troubles.length - MAX_PROBLEMS) })
   }
   if (plain.troubles.length > 0) return { problems }
   const position = (path: Path, where: 'key' | 'value' = 'value') => {
@@ -60,7 +60,7 @@ export function readDocument(text: string, file: string, scalar?: ReadScalar): R
 }
 
 /** Returns the error message for a file that exceeds the size limit. It includes the size if that is known. */
-export function tooLarge(bytes?: number): string {
+export function tooLargeMessage(bytes?: number): string {
   const size = bytes === undefined ? '' : ` (${(bytes / MEBIBYTE).toFixed(1)} MiB)`
   return `the file is too large${size}: the limit is ${MAX_FILE_BYTES / MEBIBYTE} MiB`
 }
@@ -68,7 +68,7 @@ export function tooLarge(bytes?: number): string {
 type SyntaxProblem = { readonly offset?: number; readonly message: string }
 
 /** Reports one syntax error per line, because a single mistake often makes the parser fail several times. */
-function syntaxProblems(slips: readonly Slip[], text: string): SyntaxProblem[] {
+function syntaxProblems(slips: readonly YamlError[], text: string): SyntaxProblem[] {
   const problems = new Map<string, SyntaxProblem>()
   for (const { code, offset } of slips.toSorted((a, b) => a.offset - b.offset)) {
     const line = text.lastIndexOf('\n', offset - 1)
@@ -77,9 +77,12 @@ function syntaxProblems(slips: readonly Slip[], text: string): SyntaxProblem[] {
   }
   const all = [...problems.values()]
   if (all.length <= MAX_PROBLEMS) return all
-  return [...all.slice(0, MAX_PROBLEMS), { message: andMore(all.length - MAX_PROBLEMS, slips.length >= MAX_SLIPS) }]
+  return [
+    ...all.slice(0, MAX_PROBLEMS),
+    { message: moreErrorsMessage(all.length - MAX_PROBLEMS, slips.length >= MAX_SYNTAX_ERRORS) },
+  ]
 }
 
-function andMore(count: number, isCutShort = false): string {
+function moreErrorsMessage(count: number, isCutShort = false): string {
   return `and ${isCutShort ? 'at least ' : ''}${count} more ${count === 1 ? 'place' : 'places'} like these`
 }

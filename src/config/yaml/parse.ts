@@ -2,39 +2,39 @@ import { Composer, type CST, type Document, isMap, isScalar, isSeq, Lexer, type 
 import { MAX_VALUES, TOO_DEEP, TOO_MANY } from './plain.ts'
 
 /** The maximum nesting while parsing. A real configuration needs about ten levels, but a typo can add one per line. */
-const MAX_OPEN = 100
+const MAX_PARSER_DEPTH = 100
 /** Parsing stops after this many errors, since each one costs about a kilobyte of memory. */
-export const MAX_SLIPS = 1_000
+export const MAX_SYNTAX_ERRORS = 1_000
 
-export type Slip = { readonly code: string; readonly offset: number }
+export type YamlError = { readonly code: string; readonly offset: number }
 
 /** `slips` lists the syntax errors in the order found. `document` is undefined if parsing stopped early. */
 export type ParsedYaml = {
   readonly document?: Document.Parsed
-  readonly slips: readonly Slip[]
+  readonly slips: readonly YamlError[]
   /** The position at which parsing stopped because the text exceeded a depth or size limit. */
-  readonly beyond?: Beyond
+  readonly beyond?: LimitExceeded
 }
 
-type Beyond = { readonly offset: number; readonly message: string }
+type LimitExceeded = { readonly offset: number; readonly message: string }
 
-type Source = number | readonly number[] | { readonly offset: number }
-type Note = (source: Source, code: string) => void
+type ErrorPosition = number | readonly number[] | { readonly offset: number }
+type ReportError = (source: ErrorPosition, code: string) => void
 
 /**
  * Parses the first YAML document in linear time and memory. The library's own entry point is avoided because it
  * recurses until the stack overflows, and compares each key of a map with all earlier keys.
  */
 export function parseYaml(text: string, lines: LineCounter): ParsedYaml {
-  const slips: Slip[] = []
-  const note: Note = (source, code) => {
-    if (slips.length >= MAX_SLIPS) throw new TooManySlips()
+  const slips: YamlError[] = []
+  const note: ReportError = (source, code) => {
+    if (slips.length >= MAX_SYNTAX_ERRORS) throw new TooManyErrors()
     slips.push({ code, offset: offsetOf(source) })
   }
   const composer = new Composer({ prettyErrors: false, schema: 'core', version: '1.2', uniqueKeys: false })
   // The default handler keeps an Error with a stack trace per mistake, which can take 1000 times the size of the text.
   Object.assign(composer, { onError: note })
-  const tokens = new Tokens(text, lines, note)
+  const tokens = new LimitedTokenizer(text, lines, note)
   try {
     let document: Document.Parsed | undefined
     for (const found of composer.compose(tokens.read(), true, text.length)) {
@@ -48,29 +48,29 @@ export function parseYaml(text: string, lines: LineCounter): ParsedYaml {
     // Errors at or after the point where parsing stopped are only a consequence of stopping.
     if (beyond !== undefined) return { slips: slips.filter(({ offset }) => offset < beyond.offset), beyond }
     if (document === undefined) return { slips }
-    noteRepeatedKeys(document.contents, note)
+    reportDuplicateKeys(document.contents, note)
     return { document, slips }
   } catch (error) {
-    if (error instanceof TooManySlips) return { slips }
+    if (error instanceof TooManyErrors) return { slips }
     throw error
   }
 }
 
-class TooManySlips extends Error {}
+class TooManyErrors extends Error {}
 
 /** The lexer emits this marker before each scalar. */
 const SCALAR = '\u001F'
 
-class Tokens {
+class LimitedTokenizer {
   readonly #text: string
   readonly #lines: LineCounter
-  readonly #note: Note
-  beyond: Beyond | undefined
+  readonly #reportError: ReportError
+  beyond: LimitExceeded | undefined
 
-  constructor(text: string, lines: LineCounter, note: Note) {
+  constructor(text: string, lines: LineCounter, note: ReportError) {
     this.#text = text
     this.#lines = lines
-    this.#note = note
+    this.#reportError = note
   }
 
   *read(): Generator<CST.Token> {
@@ -78,39 +78,39 @@ class Tokens {
     this.#lines.addNewLine(0)
     let scalars = 0
     for (const lexeme of new Lexer().lex(this.#text)) {
-      yield* this.#passed(parser.next(lexeme))
+      yield* this.#withoutErrors(parser.next(lexeme))
       if (lexeme === SCALAR) scalars++
-      const message = parser.stack.length > MAX_OPEN ? TOO_DEEP : scalars > MAX_VALUES ? TOO_MANY : undefined
+      const message = parser.stack.length > MAX_PARSER_DEPTH ? TOO_DEEP : scalars > MAX_VALUES ? TOO_MANY : undefined
       if (message === undefined) continue
       this.beyond = { offset: parser.offset, message }
       break
     }
-    yield* this.#passed(parser.end())
+    yield* this.#withoutErrors(parser.end())
   }
 
-  *#passed(tokens: Iterable<CST.Token>): Generator<CST.Token> {
+  *#withoutErrors(tokens: Iterable<CST.Token>): Generator<CST.Token> {
     for (const token of tokens) {
-      if (token.type === 'error') this.#note(token, 'UNEXPECTED_TOKEN')
+      if (token.type === 'error') this.#reportError(token, 'UNEXPECTED_TOKEN')
       else yield token
     }
   }
 }
 
 /** Reports duplicate keys. It compares keys by value as the library does, but uses a set to stay linear. */
-function noteRepeatedKeys(node: unknown, note: Note): void {
-  if (isSeq(node)) for (const item of node.items) noteRepeatedKeys(item, note)
+function reportDuplicateKeys(node: unknown, note: ReportError): void {
+  if (isSeq(node)) for (const item of node.items) reportDuplicateKeys(item, note)
   if (!isMap(node)) return
   const seen = new Set<unknown>()
   for (const { key, value } of node.items) {
     if (isScalar(key)) {
       if (seen.has(key.value)) note(key.range ?? 0, 'DUPLICATE_KEY')
       seen.add(key.value)
-    } else noteRepeatedKeys(key, note)
-    noteRepeatedKeys(value, note)
+    } else reportDuplicateKeys(key, note)
+    reportDuplicateKeys(value, note)
   }
 }
 
-function offsetOf(source: Source): number {
+function offsetOf(source: ErrorPosition): number {
   if (typeof source === 'number') return source
   return 'offset' in source ? source.offset : (source[0] ?? 0)
 }

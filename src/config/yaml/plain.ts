@@ -9,11 +9,11 @@ export const TOO_DEEP = `lists and maps are nested more than ${MAX_DEPTH} deep`
 /** `MAX_VALUES` is written out here because formatting the number would add 20 ms to every start. */
 export const TOO_MANY = 'the file has more than 1,000,000 keys and values, aliases (*name) counted each time'
 
-type Trouble = { readonly offset: number; readonly path: Path; readonly message: string }
+type ConversionError = { readonly offset: number; readonly path: Path; readonly message: string }
 
 export type PlainData = {
   readonly data: unknown
-  readonly troubles: readonly Trouble[]
+  readonly troubles: readonly ConversionError[]
   /** Returns the offset of the key or value at `path`, or of its nearest existing ancestor. */
   offset(path: Path, at: 'key' | 'value'): number | undefined
 }
@@ -24,7 +24,7 @@ export type PlainData = {
  */
 export type ReadScalar = (scalar: Scalar) => unknown
 
-type Place = { readonly key?: number; readonly value: number }
+type NodeOffsets = { readonly key?: number; readonly value: number }
 
 /** Joins a path into a map key. The prefixes and the NUL separator keep different paths distinct. */
 const keyOf = (path: Path) => path.map((step) => (typeof step === 'number' ? `#${step}` : `.${step}`)).join('\u0000')
@@ -34,7 +34,7 @@ const keyOf = (path: Path) => path.map((step) => (typeof step === 'number' ? `#$
  * avoided because it throws on undefined aliases, builds circular data from recursive anchors and drops positions.
  */
 export function plainData(document: Document.Parsed, scalar: ReadScalar = ({ value }) => value): PlainData {
-  const walk = new Walk(scalar)
+  const walk = new DocumentConverter(scalar)
   const data = document.contents === null ? undefined : walk.value(document.contents, [], 0)
   return {
     data,
@@ -52,13 +52,13 @@ export function plainData(document: Document.Parsed, scalar: ReadScalar = ({ val
   }
 }
 
-class Walk {
-  readonly troubles: Trouble[] = []
-  readonly places = new Map<string, Place>()
+class DocumentConverter {
+  readonly troubles: ConversionError[] = []
+  readonly places = new Map<string, NodeOffsets>()
   readonly #anchors = new Map<string, Node>()
   readonly #open = new Set<Node>()
   readonly #scalar: ReadScalar
-  readonly #limitsMet = new Set<string>()
+  readonly #reportedLimits = new Set<string>()
   #values = 0
 
   constructor(scalar: ReadScalar) {
@@ -68,8 +68,8 @@ class Walk {
   value(node: unknown, path: Path, before: number, key?: number): unknown {
     const offset = offsetOf(node) ?? key ?? before
     this.places.set(keyOf(path), key === undefined ? { value: offset } : { key, value: offset })
-    if (path.length > MAX_DEPTH) return this.#beyond(TOO_DEEP, offset, path)
-    if (this.#areTooMany(1)) return this.#beyond(TOO_MANY, offset, path)
+    if (path.length > MAX_DEPTH) return this.#reportLimit(TOO_DEEP, offset, path)
+    if (this.#exceedsValueLimit(1)) return this.#reportLimit(TOO_MANY, offset, path)
     const resolved = isAlias(node) ? this.#alias(node.source, offset, path) : (node as Node | null)
     if (resolved === null || resolved === undefined) return null
     const anchor = (resolved as { anchor?: string }).anchor
@@ -85,14 +85,14 @@ class Walk {
     return plain
   }
 
-  #areTooMany(more: number): boolean {
+  #exceedsValueLimit(more: number): boolean {
     this.#values += more
     return this.#values > MAX_VALUES
   }
 
-  #beyond(message: string, offset: number, path: Path): undefined {
-    if (this.#limitsMet.has(message)) return
-    this.#limitsMet.add(message)
+  #reportLimit(message: string, offset: number, path: Path): undefined {
+    if (this.#reportedLimits.has(message)) return
+    this.#reportedLimits.add(message)
     this.troubles.push({ offset, path: path.slice(0, 3), message })
   }
 
@@ -131,7 +131,7 @@ class Walk {
       for (const item of source.items) this.#merge(plain, item, path, offset)
     } else if (isMap(source)) {
       // Every key counts towards the limit, because checking it takes time even if it is not copied.
-      if (this.#areTooMany(source.items.length)) return this.#beyond(TOO_MANY, offset, path)
+      if (this.#exceedsValueLimit(source.items.length)) return this.#reportLimit(TOO_MANY, offset, path)
       const absent = source.items.filter((pair) => isScalar(pair.key) && !Object.hasOwn(plain, String(pair.key.value)))
       Object.assign(plain, this.#map(absent, path, offset))
     } else if (source !== undefined) {

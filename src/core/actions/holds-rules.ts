@@ -1,15 +1,15 @@
-import { list, spell } from '../phrase.ts'
+import { durationText, list } from '../phrase.ts'
 import { describeRequest, endOf, requestsOn, startedBy } from '../power/requests.ts'
 import { installingOn } from '../queries/live-update.ts'
 import { isIdle, planNeedsHaDisarmed } from '../queries/plan-progress.ts'
-import { anyOnBattery, fedHost, liveOutage, onBattery, unknownUnits } from '../queries/supply.ts'
+import { anyOnBattery, liveOutage, onBattery, unknownUnits, upsHostOf } from '../queries/supply.ts'
 import type { PowerRequest, Purpose } from '../state/features/power.ts'
 import { feedsOf, metaOf, modeOf, roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
 
 /** The target of an action, with the facts about it that are not in the state. */
-export type Target = {
+export type HoldTarget = {
   readonly cluster?: string
   /** The Proxmox node on which the action runs. */
   readonly node?: string
@@ -24,28 +24,28 @@ export type Target = {
 }
 
 /** One entry in a cell of the table of holds. */
-export type Rule<Code extends string = string> = {
+export type HoldRule<Code extends string = string> = {
   readonly code: Code
   /** The condition under which the rule applies, as shown in the documentation. */
   readonly when: string
   readonly lasting?: boolean
   /** Returns a message for the user if the rule applies. */
-  readonly check: (state: State, target: Target, now: At) => string | undefined
+  readonly check: (state: State, target: HoldTarget, now: At) => string | undefined
 }
 
-export const notLeader: Rule<'not-leader'> = {
+export const notLeader: HoldRule<'not-leader'> = {
   code: 'not-leader',
   when: 'This instance is not the leader.',
   check: (state) => roundOf(state).pair?.refusal,
 }
 
-export const storeUnavailable = (sentence = 'The state cannot be written.'): Rule<'store-unavailable'> => ({
+export const storeUnavailable = (sentence = 'The state cannot be written.'): HoldRule<'store-unavailable'> => ({
   code: 'store-unavailable',
   when: 'The state cannot be written.',
   check: (state, { stored }) => (stored || roundOf(state).storeOk ? undefined : sentence),
 })
 
-export const dryRun = (sentence: string): Rule<'dry-run'> => ({
+export const dryRun = (sentence: string): HoldRule<'dry-run'> => ({
   code: 'dry-run',
   when: 'The mode is dry-run.',
   check(state) {
@@ -57,7 +57,7 @@ export const dryRun = (sentence: string): Rule<'dry-run'> => ({
 })
 
 /** A plan that has shut hosts down must also bring them back, so it keeps the mode in which it began. */
-export const dryRunAtStart: Rule = {
+export const dryRunAtStart: HoldRule = {
   code: 'dry-run',
   when: 'The mode was dry-run when the power failure began.',
   check: (state) =>
@@ -67,35 +67,35 @@ export const dryRunAtStart: Rule = {
 }
 
 /** A dry-run that was forced by a doubt about the state does not count, because it would leave nodes on a dying battery. */
-export const dryRunConfigured: Rule = {
+export const dryRunConfigured: HoldRule = {
   code: 'dry-run',
   when: 'The configured mode is dry-run.',
   check: ({ policy }) => (policy.mode === 'dry-run' ? 'The mode is dry-run: no stage begins.' : undefined),
 }
 
-const REQUESTED = {
+const REQUEST_DESCRIPTIONS = {
   operator: 'The host is paused.',
   maintenance: 'The host is in maintenance.',
   update: 'The host is being updated.',
   other: 'Another feature has taken the host over.',
 }
-type Owner = keyof typeof REQUESTED
+type RequestOwner = keyof typeof REQUEST_DESCRIPTIONS
 
 /** Returns a rule that applies while a pause, maintenance or update keeps `blocked` from cutting the host's power. */
-export const hostRequest = <Code extends string>(
+export const hostRequestRule = <Code extends string>(
   code: Code,
-  owner: Exclude<Owner, 'other'>,
+  owner: Exclude<RequestOwner, 'other'>,
   blocked: Purpose,
-): Rule<Code> => ({
+): HoldRule<Code> => ({
   code,
-  when: REQUESTED[owner],
+  when: REQUEST_DESCRIPTIONS[owner],
   check(state, { host = '*' }, now) {
     const found = requestsOn(state, host).find(
       ({ purpose, goal, blocks }) => purpose === owner && goal === 'hands-off' && blocks.includes(blocked),
     )
     if (found === undefined) return undefined
     const end = endOf(found.until)
-    const left = end === undefined ? 'until further notice' : `for another ${spell(elapsedMs(now, end))}`
+    const left = end === undefined ? 'until further notice' : `for another ${durationText(elapsedMs(now, end))}`
     const what = {
       operator: 'Recovery is paused',
       maintenance: 'The host is in maintenance',
@@ -106,9 +106,13 @@ export const hostRequest = <Code extends string>(
 })
 
 /** Returns a rule that applies while a request blocks `blocked` on any host that the target may be, or may run on. */
-export const request = (code: string, owner: Exclude<Owner, 'update'>, blocked: Purpose): Rule => ({
+export const blockingRequestRule = (
+  code: string,
+  owner: Exclude<RequestOwner, 'update'>,
+  blocked: Purpose,
+): HoldRule => ({
   code,
-  when: REQUESTED[owner],
+  when: REQUEST_DESCRIPTIONS[owner],
   check(state, target) {
     const found = hostsOf(state, target)
       .flatMap((host) => requestsOn(state, host))
@@ -120,12 +124,12 @@ export const request = (code: string, owner: Exclude<Owner, 'update'>, blocked: 
   },
 })
 
-function ownerOf({ purpose, goal }: PowerRequest): Owner {
+function ownerOf({ purpose, goal }: PowerRequest): RequestOwner {
   return goal === 'hands-off' && (purpose === 'operator' || purpose === 'maintenance') ? purpose : 'other'
 }
 
 /** Returns the hosts that the target may involve. A node without a matched host may be any of the unmatched hosts. */
-function hostsOf(state: State, { node, host, guestHost }: Target): readonly string[] {
+function hostsOf(state: State, { node, host, guestHost }: HoldTarget): readonly string[] {
   const own = guestHost === undefined ? [] : [guestHost]
   if (host !== undefined || node === undefined) return [host ?? '*', ...own]
   return [node, ...own, ...Object.values(feedsOf(state).peers).flatMap(({ unmatched = {} }) => Object.keys(unmatched))]
@@ -135,7 +139,7 @@ function hostsOf(state: State, { node, host, guestHost }: Target): readonly stri
  * Returns a rule that applies while the host installs packages. It does not depend on the lease, which may have expired
  * while the watchdog was down. An operator overrides it by pausing the update.
  */
-export const installing = (holds: 'always' | 'unless-paused'): Rule<'updating'> => ({
+export const installingPackagesRule = (holds: 'always' | 'unless-paused'): HoldRule<'updating'> => ({
   code: 'updating',
   when:
     holds === 'always'
@@ -150,7 +154,7 @@ export const installing = (holds: 'always' | 'unless-paused'): Rule<'updating'> 
 })
 
 /** Guests migrate during a host update, also to and from other hosts. */
-export const anyHostUpdate: Rule = {
+export const anyHostUpdate: HoldRule = {
   code: 'updating',
   when: 'Any host is being updated.',
   check(state) {
@@ -159,7 +163,7 @@ export const anyHostUpdate: Rule = {
   },
 }
 
-export const guestPatching = (when: string): Rule => ({
+export const guestPatching = (when: string): HoldRule => ({
   code: 'guest-patching',
   when,
   check: (_, { patching }) => (patching ? 'Guests are being patched.' : undefined),
@@ -173,13 +177,13 @@ function isPowerFailure(state: State, now: At): boolean {
   return state.policy.ups !== undefined && (anyOnBattery(state, now) || liveOutage(state)?.dryRun === false)
 }
 
-export const powerFailure = (code: string, sentence = 'A power failure is in progress.'): Rule => ({
+export const powerFailure = (code: string, sentence = 'A power failure is in progress.'): HoldRule => ({
   code,
   when: 'A power failure is in progress.',
   check: (state, _, now) => (isPowerFailure(state, now) ? sentence : undefined),
 })
 
-export const powerFailureOfHost: Rule<'ups-on-battery'> = {
+export const powerFailureOfHost: HoldRule<'ups-on-battery'> = {
   code: 'ups-on-battery',
   when: 'A power failure is in progress, unless mains has returned and the host is back.',
   check(state, { host = '' }, now) {
@@ -192,18 +196,18 @@ export const powerFailureOfHost: Rule<'ups-on-battery'> = {
   },
 }
 
-export const hostOnBattery: Rule<'ups-on-battery'> = {
+export const hostOnBattery: HoldRule<'ups-on-battery'> = {
   code: 'ups-on-battery',
   when: 'The host is on battery again.',
   check(state, { host = '' }, now) {
     const { ups } = state.policy
-    const fed = fedHost(ups, host)
+    const fed = upsHostOf(ups, host)
     if (ups === undefined || fed === undefined || !onBattery(state, ups, fed, now)) return undefined
     return `${host} will not be started while it is on battery.`
   },
 }
 
-export const upsUnknown: Rule<'ups-unknown'> = {
+export const upsUnknown: HoldRule<'ups-unknown'> = {
   code: 'ups-unknown',
   when: 'The state of a UPS is unknown.',
   check(state, _, now) {
@@ -214,7 +218,7 @@ export const upsUnknown: Rule<'ups-unknown'> = {
   },
 }
 
-export const haNeededDisarmed: Rule = {
+export const haMustStayDisarmedRule: HoldRule = {
   code: 'power-failure',
   when: 'The power failure plan may take quorum away, or is still starting the nodes.',
   check: (state, { cluster = '' }) =>

@@ -3,21 +3,21 @@ import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
 import {
   anyHostUpdate,
+  blockingRequestRule,
   dryRun,
   dryRunAtStart,
   dryRunConfigured,
   guestPatching,
-  haNeededDisarmed,
+  type HoldRule,
+  type HoldTarget,
+  haMustStayDisarmedRule,
   hostOnBattery,
-  hostRequest,
-  installing,
+  hostRequestRule,
+  installingPackagesRule,
   notLeader,
   powerFailure,
   powerFailureOfHost,
-  type Rule,
-  request,
   storeUnavailable,
-  type Target,
   upsUnknown,
 } from './holds-rules.ts'
 
@@ -26,9 +26,11 @@ export const HOLD_REASONS = ['leadership', 'store', 'pause', 'maintenance', 'wor
 export type HoldReason = (typeof HOLD_REASONS)[number]
 
 /** Every row has every column, so a new purpose cannot leave a question out. An empty cell never holds. */
-type Row<Code extends string = string> = { readonly what: string } & Readonly<Record<HoldReason, readonly Rule<Code>[]>>
+type HoldRow<Code extends string = string> = { readonly what: string } & Readonly<
+  Record<HoldReason, readonly HoldRule<Code>[]>
+>
 
-const ORDER = {
+const OPERATOR_HOLDS = {
   leadership: [notLeader],
   store: [],
   pause: [],
@@ -38,32 +40,32 @@ const ORDER = {
   'dry-run': [],
 } as const
 
-const SWITCH = {
+const SWITCH_HOLDS = {
   leadership: [notLeader],
   store: [storeUnavailable('The state cannot be written, so a power cycle could not be tracked safely.')],
-  pause: [hostRequest('paused', 'operator', 'recovery')],
-  maintenance: [hostRequest('maintenance', 'maintenance', 'recovery')],
+  pause: [hostRequestRule('paused', 'operator', 'recovery')],
+  maintenance: [hostRequestRule('maintenance', 'maintenance', 'recovery')],
   battery: [powerFailureOfHost, upsUnknown],
   'dry-run': [dryRun('The mode is dry-run: actions are only reported, nothing is switched.')],
 } as const
 
 /** These rows are checked before power is cut, so they use the guard codes. Turning an outlet on is never blocked. */
-const SWITCHING = {
+const SWITCH_ROWS = {
   'switch-recovery': {
     what: 'Power-cycle a dead host',
-    ...SWITCH,
-    work: [installing('always'), hostRequest('updating', 'update', 'recovery')],
+    ...SWITCH_HOLDS,
+    work: [installingPackagesRule('always'), hostRequestRule('updating', 'update', 'recovery')],
   },
   'switch-update': {
     what: 'Power-cycle a host whose reboot hangs after an update',
-    ...SWITCH,
-    pause: [hostRequest('paused', 'operator', 'update')],
-    maintenance: [hostRequest('maintenance', 'maintenance', 'update')],
+    ...SWITCH_HOLDS,
+    pause: [hostRequestRule('paused', 'operator', 'update')],
+    maintenance: [hostRequestRule('maintenance', 'maintenance', 'update')],
     work: [],
   },
   'switch-ups': {
     what: 'Power-cycle a host to start it after a power failure',
-    ...SWITCH,
+    ...SWITCH_HOLDS,
     pause: [],
     maintenance: [],
     work: [],
@@ -71,84 +73,88 @@ const SWITCHING = {
   },
   'switch-operator': {
     what: 'Cut the power of a host at an operator’s request',
-    ...ORDER,
-    store: SWITCH.store,
-    work: [installing('unless-paused')],
+    ...OPERATOR_HOLDS,
+    store: SWITCH_HOLDS.store,
+    work: [installingPackagesRule('unless-paused')],
   },
-} satisfies Record<string, Row<GuardCode>>
+} satisfies Record<string, HoldRow<GuardCode>>
 
-const UPDATE = {
+const UPDATE_HOLDS = {
   leadership: [notLeader],
   store: [storeUnavailable()],
-  pause: [request('paused', 'operator', 'update')],
-  maintenance: [request('paused', 'maintenance', 'update')],
-  work: [request('paused', 'other', 'update')],
+  pause: [blockingRequestRule('paused', 'operator', 'update')],
+  maintenance: [blockingRequestRule('paused', 'maintenance', 'update')],
+  work: [blockingRequestRule('paused', 'other', 'update')],
   battery: [powerFailure('ups-on-battery', 'A power failure is in progress; the update waits until it is over.')],
   'dry-run': [{ ...dryRun('The watchdog is in dry-run mode, so it updates nothing.'), lasting: true }],
 } as const
 
-const GUEST = {
+const GUEST_HOLDS = {
   leadership: [notLeader],
-  pause: [request('paused', 'operator', 'recovery')],
-  maintenance: [request('paused', 'maintenance', 'recovery')],
-  work: [request('paused', 'other', 'recovery')],
+  pause: [blockingRequestRule('paused', 'operator', 'recovery')],
+  maintenance: [blockingRequestRule('paused', 'maintenance', 'recovery')],
+  work: [blockingRequestRule('paused', 'other', 'recovery')],
   battery: [powerFailure('power-failure')],
 } as const
 
 /** The table of holds. `npm run generate` writes it to docs/holds.md. */
 export const HOLDS = {
-  ...SWITCHING,
-  'power-stage': { what: 'Begin a stage of the power failure plan', ...ORDER, 'dry-run': [dryRunConfigured] },
+  ...SWITCH_ROWS,
+  'power-stage': { what: 'Begin a stage of the power failure plan', ...OPERATOR_HOLDS, 'dry-run': [dryRunConfigured] },
   'power-failure': {
     what: 'Carry out a step of the power failure plan',
-    ...ORDER,
+    ...OPERATOR_HOLDS,
     store: [storeUnavailable()],
     'dry-run': [dryRunAtStart],
   },
   'update-order': {
     what: 'Accept a new rolling update',
-    ...ORDER,
-    store: UPDATE.store,
-    'dry-run': UPDATE['dry-run'],
+    ...OPERATOR_HOLDS,
+    store: UPDATE_HOLDS.store,
+    'dry-run': UPDATE_HOLDS['dry-run'],
   },
-  update: { what: 'Carry out any step of a rolling update', ...UPDATE },
+  update: { what: 'Carry out any step of a rolling update', ...UPDATE_HOLDS },
   'update-take-out': {
     what: 'Take a host out of service for a rolling update',
-    ...UPDATE,
-    work: [...UPDATE.work, guestPatching('Guests are being patched, and the host’s update has not begun.')],
-    battery: [...UPDATE.battery, upsUnknown],
+    ...UPDATE_HOLDS,
+    work: [...UPDATE_HOLDS.work, guestPatching('Guests are being patched, and the host’s update has not begun.')],
+    battery: [...UPDATE_HOLDS.battery, upsUnknown],
   },
-  'update-undo': { what: 'Undo an aborted rolling update', ...UPDATE, pause: [], maintenance: [], work: [] },
+  'update-undo': { what: 'Undo an aborted rolling update', ...UPDATE_HOLDS, pause: [], maintenance: [], work: [] },
   'guest-recovery': {
     what: 'Reset a hung VM',
-    ...GUEST,
+    ...GUEST_HOLDS,
     store: [storeUnavailable()],
-    work: [...GUEST.work, guestPatching('The VM may be the one that is being patched.')],
+    work: [...GUEST_HOLDS.work, guestPatching('The VM may be the one that is being patched.')],
     'dry-run': [dryRun('The mode is dry-run; otherwise it would be reset now.')],
   },
   'missed-start': {
     what: 'Start a guest that a boot did not start',
-    ...GUEST,
+    ...GUEST_HOLDS,
     store: [],
     'dry-run': [dryRun('The mode is dry-run; otherwise it would be started now.')],
   },
   patching: {
     what: 'Take, roll back or remove a snapshot for guest patching',
-    ...UPDATE,
+    ...UPDATE_HOLDS,
     // Ansible calls the instance on its own machine, and the snapshots themselves record what is unfinished.
     leadership: [],
     store: [],
-    work: [anyHostUpdate, ...UPDATE.work],
-    battery: GUEST.battery,
+    work: [anyHostUpdate, ...UPDATE_HOLDS.work],
+    battery: GUEST_HOLDS.battery,
     'dry-run': [dryRun('The watchdog is in dry-run mode and changes no guest; --check shows what would be patched.')],
   },
-  disarm: { what: 'Disarm the watchdog of a node at an operator’s request', ...ORDER, store: [storeUnavailable()] },
-  'arm-ha': { what: 'Arm HA again after `node-watchdog disarm`', ...ORDER, battery: [haNeededDisarmed] },
-  order: { what: 'Start watchdog-mux again, or change or test the watchdog of a VM', ...ORDER },
-} satisfies Record<string, Row>
+  disarm: {
+    what: 'Disarm the watchdog of a node at an operator’s request',
+    ...OPERATOR_HOLDS,
+    store: [storeUnavailable()],
+  },
+  'arm-ha': { what: 'Arm HA again after `node-watchdog disarm`', ...OPERATOR_HOLDS, battery: [haMustStayDisarmedRule] },
+  order: { what: 'Start watchdog-mux again, or change or test the watchdog of a VM', ...OPERATOR_HOLDS },
+} satisfies Record<string, HoldRow>
 
 export type ActionPurpose = keyof typeof HOLDS
-export type SwitchPurpose = keyof typeof SWITCHING
+export type SwitchPurpose = keyof typeof SWITCH_ROWS
 type CodeOf<Purpose> = Purpose extends SwitchPurpose ? GuardCode : string
 
 /**
@@ -158,11 +164,11 @@ type CodeOf<Purpose> = Purpose extends SwitchPurpose ? GuardCode : string
 export function holdsOn<Purpose extends ActionPurpose>(
   state: State,
   purpose: Purpose,
-  target: Target,
+  target: HoldTarget,
   now: At,
   reasons: readonly HoldReason[] = HOLD_REASONS,
 ): Hold<CodeOf<Purpose>>[] {
-  const row: Row = HOLDS[purpose]
+  const row: HoldRow = HOLDS[purpose]
   const holds: Hold[] = []
   for (const reason of reasons) {
     for (const { code, lasting, check } of row[reason]) {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { row } from '../node-watchdog/testing/sights.ts'
 import type { State } from '../state/types.ts'
-import { letGo, ownersOf, type SharedSetting } from './shared-settings.ts'
+import { decideRelease, ownersOf, type SharedSetting } from './shared-settings.ts'
 
 const outage = (phase: string, progress?: object, step = 'running') => ({
   powerOutages: {
@@ -55,7 +55,7 @@ test.each<[string, SharedSetting, string, State, string]>([
   ['the plan leaves noout to an update', 'noout', 'ups', stateOf(update({ noout: 'set' })), 'leave'],
   ['the plan clears noout beside an update without it', 'noout', 'ups', stateOf(update({ maintenance: true })), 'undo'],
 ])('when an owner releases a shared setting, %s', (_, setting, self, state, expected) => {
-  expect(letGo(ownersOf(state, 'home', setting, self)).do).toBe(expected)
+  expect(decideRelease(ownersOf(state, 'home', setting, self)).do).toBe(expected)
 })
 
 test('a setting that no feature has applied has no owner that would undo it', () => {

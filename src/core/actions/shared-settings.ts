@@ -8,7 +8,7 @@ import type { State } from '../state/types.ts'
 export type SharedSetting = 'ha-disarmed' | 'ha-maintenance' | 'noout'
 
 /** One feature's share in a setting. It is derived from that feature's own stored row, so the two cannot disagree. */
-export type Owner = {
+export type SettingOwner = {
   /** `ups`, `update`, or `disarm/NODE`. */
   readonly id: string
   /** The reason for keeping the setting, such as `work on pve2`. */
@@ -27,14 +27,19 @@ export type Owner = {
 }
 
 /** Returns the owners of a setting, except for the one with the ID `except`. */
-export function ownersOf(state: State, cluster: string, setting: SharedSetting, except?: string): readonly Owner[] {
+export function ownersOf(
+  state: State,
+  cluster: string,
+  setting: SharedSetting,
+  except?: string,
+): readonly SettingOwner[] {
   const all = [
     ...(setting === 'ha-disarmed' ? disarmOwners(state, cluster) : []),
     planOwner(state, cluster, setting),
     updateOwner(state, cluster, setting),
   ]
   return all.filter(
-    (owner): owner is Owner => owner !== undefined && owner.id !== except && (owner.needs || owner.undoes),
+    (owner): owner is SettingOwner => owner !== undefined && owner.id !== except && (owner.needs || owner.undoes),
   )
 }
 
@@ -42,14 +47,17 @@ export function ownersOf(state: State, cluster: string, setting: SharedSetting, 
  * Decides what an owner that has to undo a setting does when it no longer needs it. It undoes the setting if it is the
  * last. It leaves it to another owner that will undo it later. Otherwise it keeps the duty and waits.
  */
-export function letGo(others: readonly Owner[]): { readonly do: 'undo' | 'leave' | 'wait'; readonly reason: string } {
+export function decideRelease(others: readonly SettingOwner[]): {
+  readonly do: 'undo' | 'leave' | 'wait'
+  readonly reason: string
+} {
   const needing = others.filter(({ needs }) => needs)
   const reason = list(needing.map((owner) => owner.reason))
   if (needing.length === 0) return { do: 'undo', reason }
   return { do: needing.some(({ undoes }) => undoes) ? 'leave' : 'wait', reason }
 }
 
-function disarmOwners({ disarms }: State, cluster: string): readonly Owner[] {
+function disarmOwners({ disarms }: State, cluster: string): readonly SettingOwner[] {
   return Object.values(disarms)
     .filter((row) => row.cluster === cluster && row.haAsked)
     .map(({ node, goal, askedAt, mode }) => ({
@@ -63,7 +71,7 @@ function disarmOwners({ disarms }: State, cluster: string): readonly Owner[] {
 }
 
 /** The power failure plan needs its settings until its nodes are back, even before it has applied them. */
-function planOwner(state: State, cluster: string, setting: SharedSetting): Owner | undefined {
+function planOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
   const outage = liveOutage(state)
   if (outage === undefined || setting === 'ha-maintenance') return undefined
   const { ha, haWay, ceph = 'clear' } = outage.clusters[cluster] ?? {}
@@ -73,7 +81,7 @@ function planOwner(state: State, cluster: string, setting: SharedSetting): Owner
   return { ...about, undoes, isUndoing: undoes && ha === 'arming', mode: 'ignore' }
 }
 
-function updateOwner(state: State, cluster: string, setting: SharedSetting): Owner | undefined {
+function updateOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
   const run = liveRun(state)
   const host = run && currentHost(run)
   if (host?.cluster !== cluster) return undefined

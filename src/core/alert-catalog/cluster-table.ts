@@ -1,4 +1,4 @@
-import type { About, OwnAlert } from './own-types.ts'
+import type { AlertDefinition, AlertSubjectKind } from './own-types.ts'
 import type { Labels } from './types.ts'
 
 const SECOND = 1_000
@@ -220,7 +220,7 @@ export const CLUSTER_ALERTS = {
     forMs: 2 * MINUTE,
     keepFiringMs: MINUTE,
   },
-} as const satisfies Record<string, OwnAlert>
+} as const satisfies Record<string, AlertDefinition>
 
 export type ClusterAlert = keyof typeof CLUSTER_ALERTS
 
@@ -276,7 +276,7 @@ export function clusterSummary(alert: ClusterAlert, subject: string, description
  * Derives the labels of an alert from its subject: `home` (a cluster), `home/pve1` (a node), `home/qemu/100` (a guest),
  * `home/pve1/local` (a local storage) or `home/nfs` (a shared storage).
  */
-export function clusterLabels(about: About, subject: string): Labels {
+export function clusterLabels(about: AlertSubjectKind, subject: string): Labels {
   const [cluster = '', ...rest] = subject.split('/')
   const within = rest.join('/')
   if (within === '') return { cluster }

@@ -5,7 +5,7 @@ import type { AlertSeverity, Labels } from './types.ts'
  * The kind of object that an alert is about, which determines its labels. A `target` is either a host or an outlet
  * without a host, written as `outlet:DEVICE/OUTLET`.
  */
-export type About =
+export type AlertSubjectKind =
   | 'host'
   | 'target'
   | 'device'
@@ -16,15 +16,15 @@ export type About =
   | 'ups'
   | 'instance'
   | 'watchdog'
-  | AboutInCluster
+  | ClusterSubjectKind
 
 /** An object in a Proxmox cluster. The subject of its alert is `CLUSTER/NAME`, or just `CLUSTER`. */
-export type AboutInCluster = 'node' | 'guest' | 'guest-or-node' | 'storage' | 'job'
+export type ClusterSubjectKind = 'node' | 'guest' | 'guest-or-node' | 'storage' | 'job'
 
 /** The definition of a built-in alert. The reference documentation is generated from these definitions. */
-export type OwnAlert = {
+export type AlertDefinition = {
   readonly severity: AlertSeverity
-  readonly about: About
+  readonly about: AlertSubjectKind
   /**
    * How the alert starts and ends.
    * - `condition`: it is derived from the state.
@@ -76,4 +76,4 @@ export type AlertRecord = {
  * The result of evaluating an alert's condition. `unsure` leaves the alert unchanged, for example while the verdict on
  * a host is not known yet. `ended` resolves it immediately, without the usual delay, because it no longer applies.
  */
-export type Judgement = 'holds' | 'over' | 'ended' | 'unsure'
+export type ConditionResult = 'holds' | 'over' | 'ended' | 'unsure'

@@ -1,5 +1,5 @@
 import { CLUSTER_ALERTS } from './cluster-table.ts'
-import type { OwnAlert } from './own-types.ts'
+import type { AlertDefinition } from './own-types.ts'
 
 const SECOND = 1_000
 const MINUTE = 60 * SECOND
@@ -191,7 +191,7 @@ export const POWER_ALERTS = {
     keepFiringMs: 0,
     everyTime: true,
   },
-} as const satisfies Record<string, OwnAlert>
+} as const satisfies Record<string, AlertDefinition>
 
 /** All built-in alerts. The names must not change, because routes, silences and `disabledAlerts` refer to them. */
 export const OWN_ALERTS = {
@@ -675,18 +675,18 @@ export const OWN_ALERTS = {
   },
   ...POWER_ALERTS,
   ...CLUSTER_ALERTS,
-} as const satisfies Record<string, OwnAlert>
+} as const satisfies Record<string, AlertDefinition>
 
 export type OwnAlertName = keyof typeof OWN_ALERTS
-type OfKind<K extends OwnAlert['kind']> = {
+type AlertNameOfKind<K extends AlertDefinition['kind']> = {
   [N in OwnAlertName]: (typeof OWN_ALERTS)[N]['kind'] extends K ? N : never
 }[OwnAlertName]
 
 /** The alerts that fire and later resolve, as opposed to notices. */
-export type ConditionName = OfKind<'condition' | 'raised' | 'observed'>
+export type ConditionName = AlertNameOfKind<'condition' | 'raised' | 'observed'>
 /** The alerts that other components can raise and clear with an `observed` input. */
-export type ObservedName = OfKind<'observed'>
-export type NoticeName = OfKind<'notice'>
+export type ObservedName = AlertNameOfKind<'observed'>
+export type NoticeName = AlertNameOfKind<'notice'>
 
 /** Returns the link to the alert's section in docs/runbook.md. */
 export function runbookOf(name: string): string {

@@ -47,7 +47,7 @@ export type AlertNote = {
 }
 
 /** An item in the inbox. */
-export type Incoming = AlertUpdate | AlertNote
+export type InboxItem = AlertUpdate | AlertNote
 
 /** One occurrence of an alert, from firing to resolution. Incidents are stored on disk and loaded on demand. */
 export type Incident = {

@@ -1,20 +1,20 @@
 import { list } from '../phrase.ts'
 import { majorOf } from './access/features.ts'
-import { missingFor, surplus } from './access/missing.ts'
+import { missingFor, surplusPrivileges } from './access/missing.ts'
 import { finding } from './finding.ts'
-import type { AuditedCluster, Finding } from './types.ts'
+import type { AuditedCluster, AuditFinding } from './types.ts'
 
 /** Audits the endpoints of a cluster and the privileges of its token. */
-export function accessFindings(audited: AuditedCluster): readonly Finding[] {
+export function accessFindings(audited: AuditedCluster): readonly AuditFinding[] {
   return [...endpointFindings(audited), ...tokenFindings(audited)]
 }
 
-function endpointFindings({ cluster, endpoints, model }: AuditedCluster): Finding[] {
+function endpointFindings({ cluster, endpoints, model }: AuditedCluster): AuditFinding[] {
   const about = { cluster }
   const members = model?.nodes.filter(({ online }) => online !== false) ?? []
   const unasked = members.filter(({ asked, errors }) => !asked && Object.keys(errors).length === 0)
   const unchecked = endpoints.filter(({ trust }) => trust === 'nothing').map(({ url }) => url)
-  const found: Finding[] = []
+  const found: AuditFinding[] = []
   if (endpoints.length === 0) {
     found.push(
       finding('no-endpoint', `Cluster ${cluster} has no endpoint.`, 'Configure an endpoint for each node.', about),
@@ -45,17 +45,17 @@ function endpointFindings({ cluster, endpoints, model }: AuditedCluster): Findin
   return found
 }
 
-function tokenFindings({ cluster, features, permissions, model }: AuditedCluster): Finding[] {
+function tokenFindings({ cluster, features, permissions, model }: AuditedCluster): AuditFinding[] {
   if (permissions === undefined) return []
   const major = majorOf(model?.nodes.map(({ version }) => version) ?? [])
   const about = { cluster }
   const lacking = features.flatMap((feature) =>
     missingFor(feature, permissions, major).map(({ privilege, path }) => `${privilege} on ${path} (${feature})`),
   )
-  const more = Object.entries(surplus(features, permissions, major)).map(
+  const more = Object.entries(surplusPrivileges(features, permissions, major)).map(
     ([privilege, paths]) => `${privilege} on ${shortest(paths)}`,
   )
-  const found: Finding[] = []
+  const found: AuditFinding[] = []
   if (lacking.length > 0) {
     const sentence = `The token for cluster ${cluster} lacks ${list(lacking)}.`
     found.push(finding('token-lacks', sentence, 'Run the commands that proxmox-watchdog proxmox role prints.', about))

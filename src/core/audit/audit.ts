@@ -6,14 +6,14 @@ import { nodeFindings, softdogFindings } from './node-findings.ts'
 import { notificationFindings } from './notification-findings.ts'
 import { pathFindings } from './path-findings.ts'
 import { quorumFindings } from './quorum-findings.ts'
-import type { AuditInput, Finding } from './types.ts'
+import type { AuditFinding, AuditInput } from './types.ts'
 
 const ORDER = ['critical', 'warning', 'info'] as const
 
 /**
  * Finds everything that could reset a node, cost quorum or block notifications. The most severe findings come first.
  */
-export function audit(input: AuditInput): readonly Finding[] {
+export function audit(input: AuditInput): readonly AuditFinding[] {
   const { clusters, path } = input
   const found = [
     ...clusters.flatMap((cluster) => [
@@ -30,6 +30,6 @@ export function audit(input: AuditInput): readonly Finding[] {
   return found.toSorted((a, b) => ORDER.indexOf(a.severity) - ORDER.indexOf(b.severity))
 }
 
-export function worst(findings: readonly Pick<Finding, 'severity'>[]): FindingSeverity | undefined {
+export function worst(findings: readonly Pick<AuditFinding, 'severity'>[]): FindingSeverity | undefined {
   return ORDER.find((severity) => findings.some((each) => each.severity === severity))
 }

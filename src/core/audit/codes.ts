@@ -1,4 +1,4 @@
-type Row = { readonly severity: FindingSeverity; readonly why: string }
+type AuditCodeDefinition = { readonly severity: FindingSeverity; readonly why: string }
 
 /** All findings that the audit can report. A test checks that docs/audit.md matches this table. */
 export const AUDIT_CODES = {
@@ -129,7 +129,7 @@ export const AUDIT_CODES = {
     severity: 'info',
     why: 'Names, addresses, outlets and alerts help an intruder to find their way around.',
   },
-} as const satisfies Record<string, Row>
+} as const satisfies Record<string, AuditCodeDefinition>
 export type AuditCode = keyof typeof AUDIT_CODES
 
 export type FindingSeverity = 'info' | 'warning' | 'critical'

@@ -1,12 +1,12 @@
-import { list, spell } from '../phrase.ts'
+import { durationText, list } from '../phrase.ts'
 import { elapsedMs } from '../time.ts'
 import { finding } from './finding.ts'
-import type { AuditedCluster, Finding } from './types.ts'
+import type { AuditedCluster, AuditFinding } from './types.ts'
 
 const OVERDUE_MS = 900_000
 
 /** Reports HA that is disarmed, whether by the watchdog or not, and nodes that are overdue to be armed again. */
-export function disarmFindings({ cluster, model, disarmed }: AuditedCluster): readonly Finding[] {
+export function disarmFindings({ cluster, model, disarmed }: AuditedCluster): readonly AuditFinding[] {
   const about = { cluster }
   const late = disarmed.filter(
     (row) => row.goal === 'armed' && model !== undefined && elapsedMs(row.since, model.at) > OVERDUE_MS,
@@ -14,7 +14,7 @@ export function disarmFindings({ cluster, model, disarmed }: AuditedCluster): re
   const found = late.map((row) =>
     finding(
       'rearm-overdue',
-      `${row.node} should have been armed again ${spell(elapsedMs(row.since, model?.at ?? row.since))} ago: ${row.note}`,
+      `${row.node} should have been armed again ${durationText(elapsedMs(row.since, model?.at ?? row.since))} ago: ${row.note}`,
       'The watchdog keeps retrying. See proxmox-watchdog proxmox check, or run ha-manager crm-command arm-ha on a node.',
       { cluster, node: row.node },
     ),
@@ -33,7 +33,7 @@ export function disarmFindings({ cluster, model, disarmed }: AuditedCluster): re
   }
   const who = list([...new Set(ours.map(({ by, node }) => `${by} (${node})`))])
   const left = timed.map(({ rearmAt }) => (rearmAt && model ? elapsedMs(model.at, rearmAt) : 0))
-  const until = ours.length > timed.length ? 'permanently' : `for another ${spell(Math.max(...left, 0))}`
+  const until = ours.length > timed.length ? 'permanently' : `for another ${durationText(Math.max(...left, 0))}`
   const sentence = `HA in cluster ${cluster} is ${ha.armed} ${until}, as requested by ${who}.`
   const severity = ours.length > timed.length ? ('warning' as const) : ('info' as const)
   return [

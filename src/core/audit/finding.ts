@@ -1,10 +1,10 @@
 import type { FindingSeverity } from './codes.ts'
 import { AUDIT_CODES, type AuditCode } from './codes.ts'
-import type { Finding } from './types.ts'
+import type { AuditFinding } from './types.ts'
 
-type More = { readonly cluster?: string; readonly node?: string; readonly severity?: FindingSeverity }
+type FindingDetails = { readonly cluster?: string; readonly node?: string; readonly severity?: FindingSeverity }
 
-export function finding(code: AuditCode, sentence: string, remedy: string, more: More = {}): Finding {
+export function finding(code: AuditCode, sentence: string, remedy: string, more: FindingDetails = {}): AuditFinding {
   const { severity, why } = AUDIT_CODES[code]
   return { code, severity, sentence, why, remedy, ...more }
 }

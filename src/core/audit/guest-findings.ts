@@ -1,12 +1,12 @@
 import { guestName } from '../cluster/guest-duty.ts'
 import { list } from '../phrase.ts'
 import { finding } from './finding.ts'
-import type { AuditedCluster, Finding } from './types.ts'
+import type { AuditedCluster, AuditFinding } from './types.ts'
 
 const MAX_NAMED = 5
 
 /** Reports VMs whose watchdog device does not protect them or cannot be checked. */
-export function guestFindings({ cluster, guestWatchdogs = [] }: AuditedCluster): Finding[] {
+export function guestFindings({ cluster, guestWatchdogs = [] }: AuditedCluster): AuditFinding[] {
   const found = guestWatchdogs
     .filter(({ verdict }) => verdict === 'unfed' || verdict === 'pending')
     .map(({ guest, sentence }) =>

@@ -1,15 +1,15 @@
 import { list } from '../phrase.ts'
 import { finding } from './finding.ts'
-import { deviceOf, fencesItself, holdsDevice, isClient, softDevice } from './node-picture.ts'
-import type { AuditedCluster, Finding, NodeFacts } from './types.ts'
+import { deviceOf, fencesItself, holdsDevice, isClient, usesSoftdog } from './node-picture.ts'
+import type { AuditedCluster, AuditFinding, NodeFacts } from './types.ts'
 
 /** Reports what is about to reset a node, and what could reset it by accident. */
-export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFacts): readonly Finding[] {
+export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFacts): readonly AuditFinding[] {
   const { node, online } = facts
   if (online === false) return []
   const about = { cluster, node }
   const services = (model?.ha?.value.services ?? []).some(({ state }) => state !== 'ignored')
-  const found = [...danger(facts, about), ...muxMissing(facts, services, about)]
+  const found = [...imminentResetFindings(facts, about), ...muxMissing(facts, services, about)]
   const held = holdsDevice(facts)
   const client = isClient(facts)
   if (held === undefined && client !== true) {
@@ -30,17 +30,22 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
         about,
       ),
     )
-  } else if (held === true || client === true) found.push(heldOpen(facts, client, services, about))
-  return [...found, ...device(facts, held === true, about)]
+  } else if (held === true || client === true) found.push(openDeviceFinding(facts, client, services, about))
+  return [...found, ...nowayoutFindings(facts, held === true, about)]
 }
 
-type About = { readonly cluster: string; readonly node: string }
+type NodeRef = { readonly cluster: string; readonly node: string }
 
 /**
  * Reports a watchdog device that is open although the node does not self-fence. If HA has services, the device will be
  * used again; otherwise it is a needless risk that every fresh install has. Any client here is the HA manager.
  */
-function heldOpen(facts: NodeFacts, client: boolean | undefined, services: boolean, about: About): Finding {
+function openDeviceFinding(
+  facts: NodeFacts,
+  client: boolean | undefined,
+  services: boolean,
+  about: NodeRef,
+): AuditFinding {
   const { node } = facts
   const idle = services ? 'HA is idle there' : client === false ? 'HA does not use it' : 'no client was seen'
   const use = client === true ? 'only the HA manager uses it (the manager releases it when quorum is lost)' : idle
@@ -54,7 +59,7 @@ function heldOpen(facts: NodeFacts, client: boolean | undefined, services: boole
   )
 }
 
-function danger({ node, journal, inside }: NodeFacts, about: About): Finding[] {
+function imminentResetFindings({ node, journal, inside }: NodeFacts, about: NodeRef): AuditFinding[] {
   const muxRuns = (inside?.units['watchdog-mux']?.pid ?? 0) > 0
   const running = inside?.root === true && inside.holders.length === 0
   const unfed = running ? inside.devices.find(({ state }) => state === 'active') : undefined
@@ -92,7 +97,7 @@ function danger({ node, journal, inside }: NodeFacts, about: About): Finding[] {
   ]
 }
 
-function muxMissing({ node, inside, journal }: NodeFacts, services: boolean, about: About): Finding[] {
+function muxMissing({ node, inside, journal }: NodeFacts, services: boolean, about: NodeRef): AuditFinding[] {
   const unit = inside?.units['watchdog-mux']
   const gone = unit === undefined ? journal?.mux === 'ended' : unit.pid === 0
   if (!gone || !services) return []
@@ -108,7 +113,7 @@ function muxMissing({ node, inside, journal }: NodeFacts, services: boolean, abo
   ]
 }
 
-function device(facts: NodeFacts, held: boolean, about: About): Finding[] {
+function nowayoutFindings(facts: NodeFacts, held: boolean, about: NodeRef): AuditFinding[] {
   if (!held) return []
   const { node, inside, journal } = facts
   const stuck = inside?.devices.some(({ nowayout }) => nowayout === true) ?? journal?.softdog?.nowayout === true
@@ -127,9 +132,9 @@ function device(facts: NodeFacts, held: boolean, about: About): Finding[] {
 }
 
 /** Reports all nodes that use softdog in a single finding, because most clusters use it everywhere. */
-export function softdogFindings({ cluster, nodes }: AuditedCluster): readonly Finding[] {
+export function softdogFindings({ cluster, nodes }: AuditedCluster): readonly AuditFinding[] {
   const soft = nodes.filter(
-    (facts) => facts.online !== false && holdsDevice(facts) === true && softDevice(facts) === true,
+    (facts) => facts.online !== false && holdsDevice(facts) === true && usesSoftdog(facts) === true,
   )
   if (soft.length === 0) return []
   const names = list(soft.map(({ node }) => node))

@@ -15,7 +15,7 @@ export function holdsDevice({ inside, journal }: NodeFacts): boolean | undefined
  */
 export function fencesItself(facts: NodeFacts): boolean | undefined {
   const client = isClient(facts)
-  return client === true ? !isLrmAtRest(facts) : client
+  return client === true ? !hasLrmReleasedWatchdog(facts) : client
 }
 
 /** Reports whether the LRM or the HA manager feeds the watchdog. If so, killing that process resets the node. */
@@ -26,16 +26,16 @@ export function isClient(facts: NodeFacts): boolean | undefined {
   if (lrm?.watchdog === 'active' || lrm?.state === 'active') return true
   if (journal !== undefined && (journal.lrm === 'active' || journal.crm === 'active')) return true
   // The manager is also a client while there are services, but old versions do not report this.
-  return isLrmAtRest(facts) && (!master || journal?.crm === 'closed') ? false : undefined
+  return hasLrmReleasedWatchdog(facts) && (!master || journal?.crm === 'closed') ? false : undefined
 }
 
 /** Reports whether the LRM has released its watchdog. An idle LRM keeps it open for a few more minutes. */
-function isLrmAtRest({ lrm, journal }: NodeFacts): boolean {
+function hasLrmReleasedWatchdog({ lrm, journal }: NodeFacts): boolean {
   if (lrm?.watchdog === 'active') return false
   return lrm?.watchdog === 'standby' || lrm?.state === 'idle' || journal?.lrm === 'closed'
 }
 
-export function softDevice({ inside, journal }: NodeFacts): boolean | undefined {
+export function usesSoftdog({ inside, journal }: NodeFacts): boolean | undefined {
   const active = inside?.devices.find(({ state }) => state === 'active') ?? inside?.devices[0]
   if (active?.identity !== undefined) return active.identity === 'Software Watchdog'
   if (inside?.modules.some(({ name }) => name === 'softdog')) return true
@@ -44,7 +44,7 @@ export function softDevice({ inside, journal }: NodeFacts): boolean | undefined 
 
 /** Names the device for use in a sentence, such as `softdog` or `the device 'iTCO_wdt'`. */
 export function deviceOf(facts: NodeFacts): string {
-  if (softDevice(facts) === true) return 'softdog'
+  if (usesSoftdog(facts) === true) return 'softdog'
   const name = facts.inside?.devices[0]?.identity ?? facts.journal?.driver
   return name === undefined ? 'its watchdog device' : `the device '${name}'`
 }

@@ -1,15 +1,15 @@
-import { spell } from '../phrase.ts'
+import { durationText } from '../phrase.ts'
 import { finding } from './finding.ts'
-import type { Finding, OwnPath } from './types.ts'
+import type { AlertingPath, AuditFinding } from './types.ts'
 
 const WEEK_MS = 7 * 86_400_000
 
 /** Checks that alerts would reach a person, and that a failure of the watchdog itself would be noticed. */
-export function notificationFindings(path: OwnPath): readonly Finding[] {
-  return [...channels(path), ...outside(path), ...drills(path), ...machine(path)]
+export function notificationFindings(path: AlertingPath): readonly AuditFinding[] {
+  return [...channels(path), ...externalMonitorFindings(path), ...drillFindings(path), ...localMachineFindings(path)]
 }
 
-function channels({ channels: names }: OwnPath): Finding[] {
+function channels({ channels: names }: AlertingPath): AuditFinding[] {
   if (names.length === 0) {
     return [
       finding(
@@ -24,7 +24,7 @@ function channels({ channels: names }: OwnPath): Finding[] {
   return [finding('one-channel', sentence, 'Add a second channel of another kind, with another provider.')]
 }
 
-function outside({ heartbeats, relay }: OwnPath): Finding[] {
+function externalMonitorFindings({ heartbeats, relay }: AlertingPath): AuditFinding[] {
   if (heartbeats.length > 0 || relay) return []
   const sentence = 'Nobody is notified if the watchdog itself fails.'
   return [
@@ -36,7 +36,7 @@ function outside({ heartbeats, relay }: OwnPath): Finding[] {
   ]
 }
 
-function drills({ drill, nowMs, channels: names }: OwnPath): Finding[] {
+function drillFindings({ drill, nowMs, channels: names }: AlertingPath): AuditFinding[] {
   if (drill === undefined || names.length === 0) return []
   const remedy = 'Run proxmox-watchdog alerts drill to test every channel.'
   if (drill.lastOk === false) return [finding('drill-failed', 'The last drill failed.', remedy)]
@@ -44,11 +44,11 @@ function drills({ drill, nowMs, channels: names }: OwnPath): Finding[] {
   const sentence =
     drill.lastOkMs === undefined
       ? 'No drill has tested the channels yet.'
-      : `The last successful drill was ${spell(nowMs - drill.lastOkMs)} ago.`
+      : `The last successful drill was ${durationText(nowMs - drill.lastOkMs)} ago.`
   return [finding('no-drill', sentence, remedy)]
 }
 
-function machine({ fping, stateDirectory, stateOnTmpfs, image, openApi }: OwnPath): Finding[] {
+function localMachineFindings({ fping, stateDirectory, stateOnTmpfs, image, openApi }: AlertingPath): AuditFinding[] {
   return [
     ...(fping ? [] : [finding('fping-missing', 'fping is not installed here.', 'apt install fping')]),
     ...(stateOnTmpfs

@@ -1,38 +1,40 @@
 import { list } from '../phrase.ts'
 import { finding } from './finding.ts'
-import type { AuditedCluster, AuditInput, Finding, OwnPath, Relied } from './types.ts'
+import type { AlertingDependency, AlertingPath, AuditedCluster, AuditFinding, AuditInput } from './types.ts'
 
-type Place = { readonly cluster: string; readonly words: string; readonly node: string }
+type AddressOwner = { readonly cluster: string; readonly words: string; readonly node: string }
 
 /** Finds single points of failure on the path from a dead host to the person who is notified. */
-export function pathFindings({ clusters, path }: AuditInput): readonly Finding[] {
-  const places = new Map(clusters.flatMap((each) => [...placesOf(each)]))
-  return [...carriesUs(path, places), ...reliedFindings(path, places)]
+export function pathFindings({ clusters, path }: AuditInput): readonly AuditFinding[] {
+  const places = new Map(clusters.flatMap((each) => [...addressOwnersOf(each)]))
+  return [...runsOnClusterFindings(path, places), ...dependencyFindings(path, places)]
 }
 
 /**
  * Maps each normalized address to its guest or node. Guests report their addresses, and those of nodes come from
  * corosync.
  */
-function placesOf({ cluster, model }: AuditedCluster): ReadonlyMap<string, Place> {
+function addressOwnersOf({ cluster, model }: AuditedCluster): ReadonlyMap<string, AddressOwner> {
   const guests = (model?.guests ?? []).flatMap(({ addresses, vmid, name, node }) =>
-    addresses.map((address): [string, Place] => [
-      bare(address),
+    addresses.map((address): [string, AddressOwner] => [
+      normalizeAddress(address),
       { cluster, node, words: `guest ${name} (${vmid}) on ${node}` },
     ]),
   )
-  const nodes = (model?.nodes ?? []).flatMap(({ ip, name }): [string, Place][] =>
-    ip === undefined ? [] : [[bare(ip), { cluster, node: name, words: `node ${name}` }]],
+  const nodes = (model?.nodes ?? []).flatMap(({ ip, name }): [string, AddressOwner][] =>
+    ip === undefined ? [] : [[normalizeAddress(ip), { cluster, node: name, words: `node ${name}` }]],
   )
   return new Map([...guests, ...nodes].filter(([address]) => !/^(?:127\.|::1$)/.test(address)))
 }
 
-function bare(address: string): string {
+function normalizeAddress(address: string): string {
   return address.toLowerCase().replace(/[/%].*$/, '')
 }
 
-function carriesUs(path: OwnPath, places: ReadonlyMap<string, Place>): Finding[] {
-  const place = path.ownAddresses.map((address) => places.get(bare(address))).find((each) => each !== undefined)
+function runsOnClusterFindings(path: AlertingPath, places: ReadonlyMap<string, AddressOwner>): AuditFinding[] {
+  const place = path.ownAddresses
+    .map((address) => places.get(normalizeAddress(address)))
+    .find((each) => each !== undefined)
   if (place === undefined) return []
   const noticed = path.heartbeats.length > 0 || path.relay
   const sentence = `The watchdog runs on ${place.words}, inside the cluster that it monitors.`
@@ -43,7 +45,7 @@ function carriesUs(path: OwnPath, places: ReadonlyMap<string, Place>): Finding[]
   return [finding('runs-on-cluster', sentence, remedy, { cluster, node, ...(noticed ? {} : { severity: 'critical' }) })]
 }
 
-const REMEDIES: Readonly<Record<Relied['what'], string>> = {
+const REMEDIES: Readonly<Record<AlertingDependency['what'], string>> = {
   'power-device': 'Use an address that does not depend on the cluster.',
   'name-server': 'Add a name server outside the cluster, or use IP addresses instead of names.',
   gateway: 'Give the watchdog a gateway outside the cluster.',
@@ -51,7 +53,7 @@ const REMEDIES: Readonly<Record<Relied['what'], string>> = {
   relay: 'Move the other relay off the cluster.',
   heartbeat: 'Send heartbeats to an external service.',
 }
-const WORDS: Readonly<Record<Relied['what'], string>> = {
+const DEPENDENCY_NAMES: Readonly<Record<AlertingDependency['what'], string>> = {
   'power-device': 'The power device',
   'name-server': 'The name server',
   gateway: 'The default gateway',
@@ -60,15 +62,17 @@ const WORDS: Readonly<Record<Relied['what'], string>> = {
   heartbeat: 'The heartbeat',
 }
 
-function reliedFindings(path: OwnPath, places: ReadonlyMap<string, Place>): Finding[] {
+function dependencyFindings(path: AlertingPath, places: ReadonlyMap<string, AddressOwner>): AuditFinding[] {
   const there = path.relied.flatMap((relied) => {
-    const place = relied.addresses.map((address) => places.get(bare(address))).find((each) => each !== undefined)
+    const place = relied.addresses
+      .map((address) => places.get(normalizeAddress(address)))
+      .find((each) => each !== undefined)
     return place === undefined ? [] : [{ relied, place }]
   })
   const servers = path.relied.filter(({ what }) => what === 'name-server').length
-  const findings = there.flatMap(({ relied, place }): Finding[] => {
+  const findings = there.flatMap(({ relied, place }): AuditFinding[] => {
     const { what, name } = relied
-    const sentence = `${WORDS[what]} ${name} depends on ${place.words} in cluster ${place.cluster}.`
+    const sentence = `${DEPENDENCY_NAMES[what]} ${name} depends on ${place.words} in cluster ${place.cluster}.`
     const about = { cluster: place.cluster, node: place.node }
     if (what === 'power-device') return [finding('power-device-on-cluster', sentence, REMEDIES[what], about)]
     if (what === 'gateway') return [finding('gateway-on-cluster', sentence, REMEDIES[what], about)]

@@ -1,13 +1,13 @@
 import { quorumMargin, reportedMargin } from '../cluster/margin.ts'
-import { clause, list } from '../phrase.ts'
+import { asClause, list } from '../phrase.ts'
 import { finding } from './finding.ts'
 import { fencesItself } from './node-picture.ts'
-import type { AuditedCluster, Finding, NodeFacts, UpsStage } from './types.ts'
+import type { AuditedCluster, AuditFinding, NodeFacts, UpsStage } from './types.ts'
 
 const LOST_REMEDY = 'Bring the missing nodes or the QDevice back online, and check the network between them.'
 
 /** Checks whether one more failure would cost quorum, and whether the remaining nodes would then reset. */
-export function quorumFindings(audited: AuditedCluster): readonly Finding[] {
+export function quorumFindings(audited: AuditedCluster): readonly AuditFinding[] {
   const { cluster, model, endpoints } = audited
   const about = { cluster }
   if (model === undefined || !model.trusted) {
@@ -29,7 +29,7 @@ export function quorumFindings(audited: AuditedCluster): readonly Finding[] {
     const sentence = `Cluster ${cluster} has no quorum: it has ${margin.presentVotes} of ${margin.expectedVotes} votes and needs ${margin.neededVotes}.`
     return [finding('quorum-lost', sentence, LOST_REMEDY, about)]
   }
-  const found: Finding[] = []
+  const found: AuditFinding[] = []
   if (margin.missingVotes > 0) {
     const device = margin.qdevice === 'failed' ? ' Its QDevice is not responding.' : ''
     const sentence = `Cluster ${cluster} is missing ${margin.missingVotes} of ${margin.expectedVotes} votes.${device}`
@@ -39,7 +39,7 @@ export function quorumFindings(audited: AuditedCluster): readonly Finding[] {
   return [...found, ...upsFindings(audited, audited.upsStages ?? [])]
 }
 
-function nextLoss(audited: AuditedCluster, about: { readonly cluster: string }): Finding {
+function nextLoss(audited: AuditedCluster, about: { readonly cluster: string }): AuditFinding {
   const costly = Object.entries(audited.model?.margin?.losingCosts ?? {})
     .filter(([, costs]) => costs)
     .map(([node]) => node)
@@ -67,12 +67,12 @@ function fencingNodes({ nodes, model }: AuditedCluster): readonly string[] {
   return nodes.filter((facts) => facts.online !== false && fences(facts)).map(({ node }) => node)
 }
 
-function upsFindings(audited: AuditedCluster, stages: readonly UpsStage[]): Finding[] {
+function upsFindings(audited: AuditedCluster, stages: readonly UpsStage[]): AuditFinding[] {
   const { cluster, model } = audited
   const view = model?.agreement.believed
   const members = model?.nodes ?? []
   if (view === undefined) return []
-  return stages.flatMap(({ name, stops, disarmsHa, why }): Finding[] => {
+  return stages.flatMap(({ name, stops, disarmsHa, why }): AuditFinding[] => {
     const status = {
       quorate: true,
       members: members.map((each) => ({
@@ -86,7 +86,7 @@ function upsFindings(audited: AuditedCluster, stages: readonly UpsStage[]): Find
     if (left.presentVotes >= left.neededVotes || disarmsHa) return []
     const rest = fencingNodes(audited).filter((node) => !stops.includes(node))
     if (rest.length === 0) return []
-    const because = why === undefined ? '' : ` (${clause(why)})`
+    const because = why === undefined ? '' : ` (${asClause(why)})`
     const sentence = `Stage "${name}" of the power failure plan would reset ${list(rest)}: shutting down ${list(stops)} leaves cluster ${cluster} without quorum, and HA cannot be disarmed first${because}. This stage therefore waits for the last one.`
     const remedy = 'Allow the watchdog to disarm HA: proxmox-watchdog proxmox check shows what is missing.'
     return [finding('ups-phase-fences', sentence, remedy, { cluster })]

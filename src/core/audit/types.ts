@@ -1,14 +1,14 @@
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import type { Lrm } from '../cluster/types.ts'
 import type { Diagnosis } from '../guests/diagnosis.ts'
-import type { InsideFacts } from '../node-watchdog/inside.ts'
+import type { NodeWatchdogFacts } from '../node-watchdog/inside.ts'
 import type { DisarmRow } from '../state/features/disarm.ts'
 import type { ProxmoxFeature } from './access/features.ts'
 import type { Permissions } from './access/missing.ts'
 import type { AuditCode, FindingSeverity } from './codes.ts'
 import type { MuxJournal } from './mux-journal.ts'
 
-export type Finding = {
+export type AuditFinding = {
   readonly code: AuditCode
   readonly severity: FindingSeverity
   readonly cluster?: string
@@ -30,7 +30,7 @@ export type NodeFacts = {
   readonly journal?: MuxJournal
   /** The reason why the journal could not be read. */
   readonly journalTrouble?: string
-  readonly inside?: InsideFacts
+  readonly inside?: NodeWatchdogFacts
   readonly insideTrouble?: string
 }
 
@@ -64,7 +64,7 @@ export type AuditedCluster = {
 }
 
 /** A dependency of recovery or of alert delivery. `addresses` is empty if its name could not be resolved. */
-export type Relied = {
+export type AlertingDependency = {
   readonly what: 'power-device' | 'name-server' | 'gateway' | 'channel' | 'relay' | 'heartbeat'
   readonly name: string
   readonly addresses: readonly string[]
@@ -73,10 +73,10 @@ export type Relied = {
 /**
  * The dependencies of the watchdog's own alerting. Fields that only the daemon knows are omitted if it is not running.
  */
-export type OwnPath = {
+export type AlertingPath = {
   readonly nowMs: number
   readonly ownAddresses: readonly string[]
-  readonly relied: readonly Relied[]
+  readonly relied: readonly AlertingDependency[]
   readonly channels: readonly string[]
   /** The external services that would notice a failure of the watchdog. */
   readonly heartbeats: readonly string[]
@@ -91,4 +91,4 @@ export type OwnPath = {
   readonly image?: { readonly reference: string; readonly pinned: boolean }
 }
 
-export type AuditInput = { readonly clusters: readonly AuditedCluster[]; readonly path: OwnPath }
+export type AuditInput = { readonly clusters: readonly AuditedCluster[]; readonly path: AlertingPath }

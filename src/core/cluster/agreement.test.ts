@@ -1,31 +1,33 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { VIEW_FRESH_MS } from '../guards/cluster.ts'
-import { agree } from './agreement.ts'
+import { compareViews } from './agreement.ts'
 import { VIEW_LIMIT_MS } from './freshness.ts'
 import { ago, lab, NOW, type NodeSpec } from './testing/lab.ts'
 import type { NodeView } from './types.ts'
 
 const names = ['pve1', 'pve2', 'pve3', 'pve4', 'pve5']
 const sentences = (specs: Readonly<Record<string, NodeSpec>>, nodes?: readonly string[]) =>
-  agree(lab({ specs, ...(nodes === undefined ? {} : { nodes }) }), NOW).differences.map(({ sentence }) => sentence)
+  compareViews(lab({ specs, ...(nodes === undefined ? {} : { nodes }) }), NOW).differences.map(
+    ({ sentence }) => sentence,
+  )
 
 describe('the trusted view', () => {
   it('the trusted view is the most recent one with quorum', () => {
     const specs = { pve1: { ageS: 9 }, pve2: { ageS: 3 }, pve3: { ageS: 1, quorate: false } }
-    expect(agree(lab({ specs }), NOW).believed).toBe('pve2')
+    expect(compareViews(lab({ specs }), NOW).believed).toBe('pve2')
   })
 
   it('no view is trusted if all are stale or none has quorum', () => {
     expect(
-      agree(lab({ specs: { pve1: { ageS: 61 }, pve2: { ageS: 70 }, pve3: { noReply: true } } }), NOW).believed,
+      compareViews(lab({ specs: { pve1: { ageS: 61 }, pve2: { ageS: 70 }, pve3: { noReply: true } } }), NOW).believed,
     ).toBeUndefined()
     const alone = Object.fromEntries(names.slice(0, 3).map((node) => [node, { sees: [node] }]))
-    expect(agree(lab({ specs: alone }), NOW)).toMatchObject({ believed: undefined, splitBrain: undefined })
+    expect(compareViews(lab({ specs: alone }), NOW)).toMatchObject({ believed: undefined, splitBrain: undefined })
   })
 
   it('each view is rated as fresh, stale or without quorum', () => {
-    const { views } = agree(lab({ specs: { pve2: { sees: ['pve2'] }, pve3: { ageS: 90 } } }), NOW)
+    const { views } = compareViews(lab({ specs: { pve2: { sees: ['pve2'] }, pve3: { ageS: 90 } } }), NOW)
     expect(views.pve1).toMatchObject({ standing: 'fresh', quorate: true, ageMs: 5000 })
     expect(views.pve2).toMatchObject({ standing: 'no-quorum', sees: ['pve2'] })
     expect(views.pve3).toMatchObject({ standing: 'stale' })
@@ -38,7 +40,7 @@ describe('the trusted view', () => {
 
 describe('differences between views', () => {
   it('no difference is reported while the views agree', () => {
-    expect(agree(lab(), NOW)).toMatchObject({ differences: [], doubt: undefined, splitBrain: undefined })
+    expect(compareViews(lab(), NOW)).toMatchObject({ differences: [], doubt: undefined, splitBrain: undefined })
   })
 
   it('an isolated node is reported, with the view of each side', () => {
@@ -50,13 +52,13 @@ describe('differences between views', () => {
       'pve1 and pve2 have quorum, pve3 does not.',
     ])
     // The isolated node casts no doubt, because the others agree on the members.
-    expect(agree(lab({ specs }), NOW).doubt).toBeUndefined()
+    expect(compareViews(lab({ specs }), NOW).doubt).toBeUndefined()
   })
 
   it('a node without quorum that still sees an offline node casts doubt on the trusted view', () => {
     const most = { sees: ['pve1', 'pve2', 'pve3'] }
     const specs = { pve1: most, pve2: most, pve3: most, pve4: { noReply: true }, pve5: { sees: ['pve4', 'pve5'] } }
-    expect(agree(lab({ nodes: names, specs }), NOW).doubt).toBe(
+    expect(compareViews(lab({ nodes: names, specs }), NOW).doubt).toBe(
       'pve5 sees pve4 as a member, pve1, pve2 and pve3 do not.',
     )
   })
@@ -64,12 +66,12 @@ describe('differences between views', () => {
   it('a one-way partition is reported', () => {
     const specs = { pve2: { sees: ['pve1', 'pve2'] } }
     expect(sentences(specs)).toEqual(['pve1 and pve3 see pve3 as a member, pve2 does not.'])
-    expect(agree(lab({ specs }), NOW).doubt).toBe('pve1 and pve3 see pve3 as a member, pve2 does not.')
+    expect(compareViews(lab({ specs }), NOW).doubt).toBe('pve1 and pve3 see pve3 as a member, pve2 does not.')
   })
 
   it('two quorate partitions that exclude each other are reported as a split brain', () => {
     const specs = { pve1: { sees: ['pve1'], quorate: true }, pve2: { sees: ['pve2'], quorate: true } }
-    const { splitBrain, doubt } = agree(lab({ nodes: ['pve1', 'pve2'], specs }), NOW)
+    const { splitBrain, doubt } = compareViews(lab({ nodes: ['pve1', 'pve2'], specs }), NOW)
     expect(splitBrain).toBe('Split brain: nodes report quorum but do not see each other (pve1 and pve2).')
     expect(doubt).toBe(splitBrain)
   })
@@ -119,7 +121,7 @@ describe('for any views', () => {
       fc.property(specs, (each) => {
         const views = lab({ nodes: names, specs: each })
         const turned = { ...views, views: Object.fromEntries(Object.entries(views.views).reverse()) }
-        expect(agree(turned, NOW)).toEqual(agree(views, NOW))
+        expect(compareViews(turned, NOW)).toEqual(compareViews(views, NOW))
       }),
     )
   })
@@ -127,7 +129,7 @@ describe('for any views', () => {
   it('a view that is stale or has no quorum is never trusted', () => {
     fc.assert(
       fc.property(specs, (each) => {
-        const { believed } = agree(lab({ nodes: names, specs: each }), NOW)
+        const { believed } = compareViews(lab({ nodes: names, specs: each }), NOW)
         if (believed === undefined) return
         expect(each[believed]).toMatchObject({ quorate: true, noReply: false })
         expect(each[believed]?.ageS).toBeLessThanOrEqual(60)
@@ -141,8 +143,8 @@ describe('for any views', () => {
         const voters = Object.fromEntries(
           Object.entries(each).map(([name, one]) => [name, one.quorate ? one : { ...one, noReply: true }]),
         )
-        expect(agree(lab({ nodes: names, specs: each }), NOW).believed).toBe(
-          agree(lab({ nodes: names, specs: voters }), NOW).believed,
+        expect(compareViews(lab({ nodes: names, specs: each }), NOW).believed).toBe(
+          compareViews(lab({ nodes: names, specs: voters }), NOW).believed,
         )
       }),
     )

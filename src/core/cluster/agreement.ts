@@ -1,7 +1,7 @@
 import { type At, elapsedMs } from '../time.ts'
-import { type Difference, differencesOf, type Sight } from './differences.ts'
-import { isFresh, USUAL_POLL_MS } from './freshness.ts'
-import { memberPoint, saidAtOnce } from './since.ts'
+import { type ComparableView, type Difference, differencesOf } from './differences.ts'
+import { DEFAULT_POLL_MS, isFresh } from './freshness.ts'
+import { memberFactKey, reportedConcurrently } from './since.ts'
 import type { ClusterViews, NodeView } from './types.ts'
 
 /**
@@ -11,11 +11,11 @@ import type { ClusterViews, NodeView } from './types.ts'
  * - `stale`: it was not read recently.
  * - `silent`: it was never read.
  */
-export type Standing = 'fresh' | 'no-quorum' | 'stale' | 'silent'
+export type ViewQuality = 'fresh' | 'no-quorum' | 'stale' | 'silent'
 
-export type JudgedView = {
+export type RatedView = {
   readonly node: string
-  readonly standing: Standing
+  readonly standing: ViewQuality
   readonly at?: At
   readonly ageMs?: number
   /** Whether the node reported quorum when it was read. */
@@ -26,7 +26,7 @@ export type JudgedView = {
 
 /** The result of comparing the views of all nodes. */
 export type Agreement = {
-  readonly views: Readonly<Record<string, JudgedView>>
+  readonly views: Readonly<Record<string, RatedView>>
   /** The node whose view is trusted, which is the most recently read node with quorum. */
   readonly believed?: string
   readonly differences: readonly Difference[]
@@ -40,12 +40,12 @@ export type Agreement = {
 }
 
 /** Compares the views of all nodes. The result does not depend on their order. */
-export function agree(views: ClusterViews, now: At, pollMs = USUAL_POLL_MS): Agreement {
+export function compareViews(views: ClusterViews, now: At, pollMs = DEFAULT_POLL_MS): Agreement {
   const judged = Object.values(views.views).map((view) => judgeView(view, now, pollMs))
   judged.sort((a, b) => (a.node < b.node ? -1 : 1))
-  const sights = judged.flatMap(({ node, standing }) => sightOf(views.views[node], standing))
-  const { differences, doubt } = differencesOf(sights)
-  const splitBrain = splitOf(sights)
+  const comparables = judged.flatMap(({ node, standing }) => comparableViewOf(views.views[node], standing))
+  const { differences, doubt } = differencesOf(comparables)
+  const splitBrain = splitBrainOf(comparables)
   return {
     views: Object.fromEntries(judged.map((view) => [view.node, view])),
     believed: freshest(judged),
@@ -55,7 +55,7 @@ export function agree(views: ClusterViews, now: At, pollMs = USUAL_POLL_MS): Agr
   }
 }
 
-function judgeView({ node, status }: NodeView, now: At, pollMs: number): JudgedView {
+function judgeView({ node, status }: NodeView, now: At, pollMs: number): RatedView {
   if (status === undefined) return { node, standing: 'silent', sees: [] }
   const { quorate, members } = status.value
   return {
@@ -68,8 +68,8 @@ function judgeView({ node, status }: NodeView, now: At, pollMs: number): JudgedV
   }
 }
 
-function freshest(judged: readonly JudgedView[]): string | undefined {
-  let best: JudgedView | undefined
+function freshest(judged: readonly RatedView[]): string | undefined {
+  let best: RatedView | undefined
   for (const view of judged) {
     if (view.standing === 'fresh' && (best === undefined || (view.ageMs ?? 0) < (best.ageMs ?? 0))) best = view
   }
@@ -77,24 +77,25 @@ function freshest(judged: readonly JudgedView[]): string | undefined {
 }
 
 /** Prepares a view for comparison. Views that were not read recently are skipped. */
-function sightOf(view: NodeView | undefined, standing: Standing): Sight[] {
+function comparableViewOf(view: NodeView | undefined, standing: ViewQuality): ComparableView[] {
   const status = view?.status?.value
   if (view?.status === undefined || status === undefined || (standing !== 'fresh' && standing !== 'no-quorum'))
     return []
   return [{ node: view.node, status, quorate: status.quorate, read: view.status }]
 }
 
-function splitOf(sights: readonly Sight[]): string | undefined {
-  const quorate = sights.filter((sight) => sight.quorate)
+function splitBrainOf(comparables: readonly ComparableView[]): string | undefined {
+  const quorate = comparables.filter((comparable) => comparable.quorate)
   const pairs = quorate.flatMap((a, index) => quorate.slice(index + 1).map((b) => [a, b] as const))
   const apart = pairs.filter(
-    ([a, b]) => !seesMember(a, b.node) && !seesMember(b, a.node) && saidAtOnce(a.read, b.read, memberPoint(b.node)),
+    ([a, b]) =>
+      !seesMember(a, b.node) && !seesMember(b, a.node) && reportedConcurrently(a.read, b.read, memberFactKey(b.node)),
   )
   if (apart.length === 0) return undefined
   const words = apart.map(([a, b]) => `${a.node} and ${b.node}`)
   return `Split brain: nodes report quorum but do not see each other (${words.join('; ')}).`
 }
 
-function seesMember({ status }: Sight, node: string): boolean {
+function seesMember({ status }: ComparableView, node: string): boolean {
   return status.members.some(({ name, online }) => name === node && online)
 }

@@ -1,10 +1,10 @@
 import { type At, elapsedMs } from '../time.ts'
 import type { Agreement } from './agreement.ts'
-import { isFresh, USUAL_POLL_MS } from './freshness.ts'
+import { DEFAULT_POLL_MS, isFresh } from './freshness.ts'
 import type { ClusterViews, NodeView, Read, Section } from './types.ts'
 
 /** A reading that is trusted for the whole cluster, and the node that reported it. */
-export type Believed<T> = {
+export type TrustedReading<T> = {
   readonly node: string
   readonly at: At
   readonly ageMs: number
@@ -15,10 +15,10 @@ export type Believed<T> = {
 }
 
 /** The fields of a view that hold readings. The section `node` is stored as `own`. */
-export type Field = Exclude<Section, 'node'> | 'own'
-export type Value<F extends Field> = NonNullable<NodeView[F]>['value']
+export type ViewField = Exclude<Section, 'node'> | 'own'
+export type ViewFieldValue<F extends ViewField> = NonNullable<NodeView[F]>['value']
 
-export type Asked = {
+export type ViewContext = {
   readonly views: ClusterViews
   readonly agreement: Agreement
   readonly now: At
@@ -29,21 +29,28 @@ export type Asked = {
  * Returns the newest reading of a cluster-wide field. Nodes without quorum are ignored, because their data about others
  * may be outdated. A node that stopped responding still counts while its reading is fresh.
  */
-export function believe<F extends Field>(asked: Asked, field: F): Believed<Value<F>> | undefined {
-  let best: Believed<Value<F>> | undefined
+export function newestTrustedReading<F extends ViewField>(
+  asked: ViewContext,
+  field: F,
+): TrustedReading<ViewFieldValue<F>> | undefined {
+  let best: TrustedReading<ViewFieldValue<F>> | undefined
   for (const view of Object.values(asked.views.views)) {
     if (asked.agreement.views[view.node]?.quorate !== true) continue
-    const reading = believeOf(asked, view, field)
+    const reading = readingOfNode(asked, view, field)
     if (reading !== undefined && (best === undefined || reading.ageMs < best.ageMs)) best = reading
   }
   return best
 }
 
 /** Returns the reading of a field from one node's own view. */
-export function believeOf<F extends Field>(asked: Asked, view: NodeView, field: F): Believed<Value<F>> | undefined {
-  const read = view[field] as Read<Value<F>> | undefined
+export function readingOfNode<F extends ViewField>(
+  asked: ViewContext,
+  view: NodeView,
+  field: F,
+): TrustedReading<ViewFieldValue<F>> | undefined {
+  const read = view[field] as Read<ViewFieldValue<F>> | undefined
   if (read === undefined) return undefined
-  const { now, pollMs = USUAL_POLL_MS } = asked
+  const { now, pollMs = DEFAULT_POLL_MS } = asked
   const fresh = isFresh(field === 'own' ? 'node' : field, read, now, pollMs)
   return { node: view.node, ...read, ageMs: elapsedMs(read.at, now), fresh }
 }

@@ -15,12 +15,19 @@ export type BootVerdict =
 /** The tolerated difference between the clocks of the nodes and the watchdog. */
 const DRIFT_S = 60
 /** A node lists its running tasks and the newest finished ones, 25 in total (pve-common, PVE/RESTEnvironment.pm). */
-const LISTED = 25
+const TASK_LIST_LENGTH = 25
 /** Consoles and backups do not change the state of a stopped guest. */
-const HARMLESS = new Set(['vzdump', 'vncproxy', 'spiceproxy'])
-const OF_ALL = new Set(['stopall', 'suspendall', 'migrateall', 'bulk-shutdown', 'bulk-suspend', 'bulk-migrate'])
+const HARMLESS_TASKS = new Set(['vzdump', 'vncproxy', 'spiceproxy'])
+const BULK_STOP_TASKS = new Set([
+  'stopall',
+  'suspendall',
+  'migrateall',
+  'bulk-shutdown',
+  'bulk-suspend',
+  'bulk-migrate',
+])
 
-type Asked = Pick<GuestModel, 'id' | 'vmid' | 'node' | 'createdS'>
+type GuestRef = Pick<GuestModel, 'id' | 'vmid' | 'node' | 'createdS'>
 
 /**
  * Decides whether a guest should have started when its node booted but did not. At boot each node runs `startall` as
@@ -28,15 +35,15 @@ type Asked = Pick<GuestModel, 'id' | 'vmid' | 'node' | 'createdS'>
  * that was due to start. If a user has since created, moved, stopped or tried to start the guest, it is left alone.
  * `isWhole` means that `tasks` contains all tasks of the guest's node.
  */
-export function judgeBootStart(guest: Asked, boot: NodeBoot, tasks: readonly Task[], isWhole = false): BootVerdict {
-  const own = startOf(guest.node, boot, tasks)
+export function judgeBootStart(guest: GuestRef, boot: NodeBoot, tasks: readonly Task[], isWhole = false): BootVerdict {
+  const own = startallTaskOf(guest.node, boot, tasks)
   const sinceS = own?.startS ?? boot.bootedS
   if (guest.createdS !== undefined && guest.createdS >= sinceS) return unwanted('it was created after the boot')
   const about = tasks.filter((task) => isAbout(task, guest.vmid) && (task.endS ?? Number.POSITIVE_INFINITY) >= sinceS)
-  const starts = about.filter((task) => isOfBoot(task, guest.node, own))
-  const other = about.find((task) => !starts.includes(task) && !HARMLESS.has(task.type))
+  const starts = about.filter((task) => isBootStartTask(task, guest.node, own))
+  const other = about.find((task) => !starts.includes(task) && !HARMLESS_TASKS.has(task.type))
   if (other !== undefined) return unwanted(`another task has run on it since (${other.type})`)
-  if (tasks.some(({ node, type, startS }) => node === guest.node && OF_ALL.has(type) && startS > sinceS)) {
+  if (tasks.some(({ node, type, startS }) => node === guest.node && BULK_STOP_TASKS.has(type) && startS > sinceS)) {
     return unwanted('all guests on its node have been stopped since')
   }
   if (own?.log === 'unread') return { is: 'unread' }
@@ -53,19 +60,19 @@ export function judgeBootStart(guest: Asked, boot: NodeBoot, tasks: readonly Tas
     return unwanted('it was moved to its node, or set to start at boot, after the boot')
   const nodes = [...new Set(tasks.map(({ node }) => node))].filter((node) => !isWhole || node !== guest.node)
   const cut = nodes.find((node) => !isListedSince(node, sinceS, tasks))
-  return cut === undefined ? { is: 'missed' } : unsure(cutShort(cut))
+  return cut === undefined ? { is: 'missed' } : unsure(truncatedListReason(cut))
 }
 
 /** The tasks that create a stopped guest. If the guest is started right away, that is a separate task. */
-const MAKING = new Set(['qmcreate', 'qmrestore', 'vzcreate', 'vzrestore'])
+const CREATION_TASKS = new Set(['qmcreate', 'qmrestore', 'vzcreate', 'vzrestore'])
 /** The ID of a clone task is the source guest (qemu-server, PVE/API2/Qemu.pm; pve-container, PVE/API2/LXC.pm). */
-const LEAVES_AS_IS = new Set([...HARMLESS, ...MAKING, 'qmclone', 'vzclone'])
+const STATE_PRESERVING_TASKS = new Set([...HARMLESS_TASKS, ...CREATION_TASKS, 'qmclone', 'vzclone'])
 
 /**
  * Returns when a guest was created or restored, in seconds. A restored guest reports the creation time of the original.
  */
-function madeAtS({ vmid, createdS = 0 }: Asked, tasks: readonly Task[]): number {
-  const making = tasks.filter((task) => MAKING.has(task.type) && isAbout(task, vmid))
+function createdAtS({ vmid, createdS = 0 }: GuestRef, tasks: readonly Task[]): number {
+  const making = tasks.filter((task) => CREATION_TASKS.has(task.type) && isAbout(task, vmid))
   return Math.max(createdS, ...making.map(({ startS }) => startS))
 }
 
@@ -73,35 +80,37 @@ function madeAtS({ vmid, createdS = 0 }: Asked, tasks: readonly Task[]): number 
  * Reports whether a guest was started, stopped or moved since `sinceS`. Tasks of an earlier guest with the same VMID
  * are ignored.
  */
-export function wasInHand(guest: Asked, sinceS: number, tasks: readonly Task[]): boolean {
-  const fromS = Math.max(sinceS, madeAtS(guest, tasks))
-  return tasks.some((task) => task.startS >= fromS && !LEAVES_AS_IS.has(task.type) && isAbout(task, guest.vmid))
+export function wasOperatedSince(guest: GuestRef, sinceS: number, tasks: readonly Task[]): boolean {
+  const fromS = Math.max(sinceS, createdAtS(guest, tasks))
+  return tasks.some(
+    (task) => task.startS >= fromS && !STATE_PRESERVING_TASKS.has(task.type) && isAbout(task, guest.vmid),
+  )
 }
 
 /**
  * Reports whether a guest with no known start was created or restored after its node booted, or was not due to start at
  * that boot. Returns false if a start may have dropped off the task list.
  */
-export function isMadeSince(guest: Asked, boot: NodeBoot, tasks: readonly Task[]): boolean {
-  const own = startOf(guest.node, boot, tasks)
+export function isNewSinceBoot(guest: GuestRef, boot: NodeBoot, tasks: readonly Task[]): boolean {
+  const own = startallTaskOf(guest.node, boot, tasks)
   const bootS = own?.startS ?? boot.bootedS
-  const madeS = madeAtS(guest, tasks)
+  const madeS = createdAtS(guest, tasks)
   if (madeS >= bootS) return isListedSince(guest.node, madeS, tasks)
   if (own?.log === undefined || own.log === 'unread' || !own.log.whole || !endedOk(own)) return false
   return own.log.guests[guest.vmid] === undefined && isListedSince(guest.node, bootS, tasks)
 }
 
 /** Explains why the task list does not cover the whole time since the node booted. Returns undefined if it does. */
-export function whyNotWhole({ node }: Asked, boot: NodeBoot, tasks: readonly Task[]): string | undefined {
-  const own = startOf(node, boot, tasks)
+export function whyTaskListIncomplete({ node }: GuestRef, boot: NodeBoot, tasks: readonly Task[]): string | undefined {
+  const own = startallTaskOf(node, boot, tasks)
   const isWhole = own === undefined ? isListedSince(node, boot.bootedS, tasks) : own.past !== true
-  return isWhole ? undefined : cutShort(node)
+  return isWhole ? undefined : truncatedListReason(node)
 }
 
-const cutShort = (node: string) => `the task list of ${node} does not reach back to the boot`
+const truncatedListReason = (node: string) => `the task list of ${node} does not reach back to the boot`
 
 /** Returns the `startall` task of the boot. Any later one was started by a user. */
-function startOf(node: string, { bootedS }: NodeBoot, tasks: readonly Task[]): Task | undefined {
+function startallTaskOf(node: string, { bootedS }: NodeBoot, tasks: readonly Task[]): Task | undefined {
   return tasks
     .filter((task) => task.node === node && task.type === 'startall' && isByRoot(task))
     .filter(({ startS }) => startS >= bootedS - DRIFT_S)
@@ -111,11 +120,11 @@ function startOf(node: string, { bootedS }: NodeBoot, tasks: readonly Task[]): T
 /** Reports whether the task list reaches back to `sinceS`. Finished tasks drop off it in the order of their start. */
 function isListedSince(node: string, sinceS: number, tasks: readonly Task[]): boolean {
   const listed = tasks.filter((task) => task.node === node && task.past !== true)
-  return listed.length < LISTED || listed.some((task) => !isRunning(task) && task.startS < sinceS)
+  return listed.length < TASK_LIST_LENGTH || listed.some((task) => !isRunning(task) && task.startS < sinceS)
 }
 
 /** Reports whether a task is a guest start by the boot. If `startall` is unknown, any start by root@pam may be one. */
-function isOfBoot(task: Task, node: string, own: Task | undefined): boolean {
+function isBootStartTask(task: Task, node: string, own: Task | undefined): boolean {
   if (!/^(?:qm|vz)start$/.test(task.type) || task.node !== node || !isByRoot(task)) return false
   return own === undefined || (task.startS >= own.startS && task.startS <= (own.endS ?? Number.POSITIVE_INFINITY))
 }

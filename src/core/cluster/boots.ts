@@ -1,12 +1,12 @@
 import { type At, elapsedMs } from '../time.ts'
 import type { NodeBoot } from './boot-start.ts'
-import { isMadeSince, wasInHand } from './boot-start.ts'
+import { isNewSinceBoot, wasOperatedSince } from './boot-start.ts'
 import type { ClusterModel, GuestModel, NodeModel } from './model-types.ts'
 import { isRunning } from './tasks.ts'
 export type BootMemory = Readonly<Record<string, NodeBoot>>
 
 /** If a node has been up longer than this when first seen, its guests may have been started and stopped unobserved. */
-const CAUGHT_WITHIN_S = 1_800
+const OBSERVED_WITHIN_S = 1_800
 /** If no `startall` task appears within this time, the node has no guests to start or the task was missed. */
 const SETTLED_AFTER_S = 300
 /** The tolerated drift between uptime and elapsed time. Uptime is in whole seconds, and requests take time. */
@@ -31,7 +31,7 @@ function watchBoot(before: BootMemory, node: NodeModel, model: ClusterModel): No
   if (own?.fresh !== true || online !== true) return known
   const { uptimeS, bootId } = own.value
   const isSame = known !== undefined && isSameBoot(known, uptimeS, bootId, own.at)
-  const caught = isSame ? known.caught : known !== undefined || uptimeS <= CAUGHT_WITHIN_S
+  const caught = isSame ? known.caught : known !== undefined || uptimeS <= OBSERVED_WITHIN_S
   // Task times are on the clock of their node.
   const bootedS = model.at.wallMs / 1000 - uptimeS - elapsedMs(own.at, model.at) / 1000 + (node.clockOffsetS ?? 0)
   const boot: NodeBoot = {
@@ -41,9 +41,9 @@ function watchBoot(before: BootMemory, node: NodeModel, model: ClusterModel): No
     at: own.at,
     caught,
     settled: isSettled(node.name, uptimeS, bootedS, model),
-    done: caught ? doneOf(isSame ? known.done : [], node.name, bootedS, model) : [],
+    done: caught ? handledGuestsOf(isSame ? known.done : [], node.name, bootedS, model) : [],
     bootedS,
-    steady: steadyOf(isSame ? known.steady : undefined, node.name, model),
+    steady: residentGuestsOf(isSame ? known.steady : undefined, node.name, model),
     inUse: inUseOf(isSame ? known : undefined, node.name, bootedS, before, model),
   }
   return model.sections.tasks?.fresh === true ? withoutNew(boot, node.name, model) : boot
@@ -57,7 +57,10 @@ export function waitsForFirstStart({ id }: GuestModel, { steady, inUse }: NodeBo
 /** Removes guests that the tasks show to be newer than the boot. This is recorded because tasks drop off the list. */
 function withoutNew(boot: NodeBoot, name: string, { guests, tasks }: ClusterModel): NodeBoot {
   const isNew = (guest: GuestModel) =>
-    guest.node === name && guest.running === false && !boot.inUse.includes(guest.id) && isMadeSince(guest, boot, tasks)
+    guest.node === name &&
+    guest.running === false &&
+    !boot.inUse.includes(guest.id) &&
+    isNewSinceBoot(guest, boot, tasks)
   const made = new Set(guests.filter(isNew).map(({ id }) => id))
   return made.size === 0 ? boot : { ...boot, steady: boot.steady.filter((id) => !made.has(id)) }
 }
@@ -73,7 +76,7 @@ function isSettled(node: string, uptimeS: number, bootedS: number, { tasks }: Cl
   return uptimeS >= SETTLED_AFTER_S || starts.some(({ startS }) => startS >= bootedS - DRIFT_S)
 }
 
-const BY_HAND = new Set([
+const STOP_OR_MOVE_TASKS = new Set([
   'qmstop',
   'qmshutdown',
   'qmsuspend',
@@ -84,21 +87,25 @@ const BY_HAND = new Set([
   'vzsuspend',
 ])
 
-function doneOf(
+function handledGuestsOf(
   before: readonly string[],
   node: string,
   bootedS: number,
   { guests, tasks }: ClusterModel,
 ): readonly string[] {
   const since = tasks.filter((task) => task.node === node && task.startS >= bootedS - DRIFT_S)
-  const handled = new Set(since.filter(({ type }) => BY_HAND.has(type)).map(({ id }) => id))
+  const handled = new Set(since.filter(({ type }) => STOP_OR_MOVE_TASKS.has(type)).map(({ id }) => id))
   const here = guests.filter((guest) => guest.node === node)
   const now = here.filter(({ running, vmid }) => running === true || handled.has(String(vmid))).map(({ id }) => id)
   const all = new Set([...before.filter((id) => here.some((guest) => guest.id === id)), ...now])
   return [...all].sort()
 }
 
-function steadyOf(before: readonly string[] | undefined, node: string, { guests }: ClusterModel): readonly string[] {
+function residentGuestsOf(
+  before: readonly string[] | undefined,
+  node: string,
+  { guests }: ClusterModel,
+): readonly string[] {
   const fitting = guests.filter((guest) => guest.node === node && guest.onboot !== false).map(({ id }) => id)
   return before === undefined ? fitting : before.filter((id) => fitting.includes(id))
 }
@@ -119,7 +126,7 @@ function inUseOf(
   const isInUse = (guest: GuestModel) =>
     guest.running === true ||
     elsewhere.some(({ steady, inUse }) => steady.includes(guest.id) || inUse.includes(guest.id)) ||
-    wasInHand(guest, bootedS, tasks)
+    wasOperatedSince(guest, bootedS, tasks)
   const more = guests.filter((guest) => guest.node === node && !kept.includes(guest.id) && isInUse(guest))
   return [...kept, ...more.map(({ id }) => id)]
 }

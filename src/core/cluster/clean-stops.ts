@@ -15,7 +15,7 @@ export type StopSigns = Readonly<Record<string, CleanStop & { readonly gone: boo
 export const SHUT_DOWN_MS = 3_600_000
 
 /** If the node is still up this long after a sign, the sign is dropped: a user probably just stopped all guests. */
-const NOTHING_CAME_MS = 300_000
+const UNCONFIRMED_STOP_MS = 300_000
 /** A node that has been gone this long no longer counts as cleanly stopped, and the usual rules apply again. */
 const FORGET_MS = 24 * 3_600_000
 
@@ -31,7 +31,7 @@ export function watchStops(before: StopSigns, model: ClusterModel): StopSigns {
     const gone = node.isThere === false || (known?.gone === true && node.isThere === undefined)
     const ageMs = elapsedMs(at, model.at)
     const isBack = known?.gone === true && node.isThere === true && sign === undefined
-    const isOver = ageMs > (gone ? FORGET_MS : NOTHING_CAME_MS)
+    const isOver = ageMs > (gone ? FORGET_MS : UNCONFIRMED_STOP_MS)
     // An LRM in maintenance for a reboot stays there until the node is gone. If it is active again, it was just slow to
     // leave.
     const hasLeftMaintenance = known?.byMaintenance && node.isThere === true && node.lrm?.mode === 'active'

@@ -1,19 +1,19 @@
 import type { PeersView } from '../state/types.ts'
 import { type At, later } from '../time.ts'
 import type { CleanStop } from './clean-stops.ts'
-import { USUAL_POLL_MS } from './freshness.ts'
+import { DEFAULT_POLL_MS } from './freshness.ts'
 import { haTransition } from './ha-transition.ts'
 import { type ClusterHost, hostsByNode, unmatchedHosts } from './matching.ts'
 import { judgeCluster } from './model.ts'
 import type { ClusterModel, GuestModel, NodeModel } from './model-types.ts'
-import { wordOn } from './peers-word.ts'
+import { peerReportOn } from './peers-word.ts'
 import { storageTrouble } from './storage-trouble.ts'
 import type { ClusterViews } from './types.ts'
-import { uncutTasks } from './uncut-tasks.ts'
+import { uninterruptibleTasks } from './uncut-tasks.ts'
 
 /** Additional inputs, including the clean stops by node that were detected from journals or the cluster state. */
-export type PeersBeside = { readonly cleanStops?: Readonly<Record<string, CleanStop>>; readonly pollMs?: number }
-export type PeersSources = PeersBeside & {
+export type PeersOptions = { readonly cleanStops?: Readonly<Record<string, CleanStop>>; readonly pollMs?: number }
+export type PeersSources = PeersOptions & {
   readonly views: ClusterViews
   /** The hosts that are not configured in any monitored cluster. */
   readonly outsiders?: readonly ClusterHost[]
@@ -25,9 +25,9 @@ export function peersView(
   hosts: readonly ClusterHost[],
   ownAddresses: readonly string[],
   now: At,
-  beside: PeersBeside = {},
+  beside: PeersOptions = {},
 ): PeersView | undefined {
-  return peersOf(judgeCluster(views, now, beside.pollMs ?? USUAL_POLL_MS), hosts, ownAddresses, { ...beside, views })
+  return peersOf(judgeCluster(views, now, beside.pollMs ?? DEFAULT_POLL_MS), hosts, ownAddresses, { ...beside, views })
 }
 
 export function peersOf(
@@ -47,10 +47,13 @@ export function peersOf(
   const { busy, fenced } = haTransition(model)
   const stops = cleanStopsOfGone(cleanStops, model.nodes)
   const isStopped = (node: string) => stops[node]?.kind === 'shut-down'
-  const words = model.nodes.map(({ name }) => [name, wordOn(name, model, raw, (node) => hostOf.get(node), isStopped)])
+  const words = model.nodes.map(({ name }) => [
+    name,
+    peerReportOn(name, model, raw, (node) => hostOf.get(node), isStopped),
+  ])
   const renamed = [...hostOf].filter(([node, host]) => node !== host).map(([node, host]) => [host, node])
   const unmatched = unmatchedHosts(model, hosts, outsiders)
-  const ownNodes = model.guests.filter((guest) => isUs(guest, ownAddresses)).map(({ node }) => node)
+  const ownNodes = model.guests.filter((guest) => isWatchdogGuest(guest, ownAddresses)).map(({ node }) => node)
   return {
     at,
     ...(renamed.length > 0 && { nodeNames: Object.fromEntries(renamed) }),
@@ -67,7 +70,7 @@ export function peersOf(
     // This lists only online nodes, because an offline node has no vote to lose.
     costsQuorum: named(({ costsQuorum }) => costsQuorum === true),
     storageTrouble: storageTrouble(model),
-    tasks: byHost(uncutTasks(model)),
+    tasks: byHost(uninterruptibleTasks(model)),
     cleanStops: byHost(stops),
     inMaintenance: named(({ inMaintenance }) => inMaintenance),
     carriesUs: toHosts(ownNodes),
@@ -100,6 +103,9 @@ function lastAt(views: readonly { readonly at?: At; readonly ageMs?: number }[])
  * Reports whether a guest runs this watchdog. Stopped guests are excluded, because a clone or an old copy may have the
  * same address.
  */
-export function isUs({ addresses, running, template }: GuestModel, ownAddresses: readonly string[]): boolean {
+export function isWatchdogGuest(
+  { addresses, running, template }: GuestModel,
+  ownAddresses: readonly string[],
+): boolean {
   return !template && running !== false && addresses.some((address) => ownAddresses.includes(address))
 }

@@ -2,7 +2,7 @@ import { type At, elapsedMs } from '../time.ts'
 import type { Read, Section } from './types.ts'
 
 /** The default poll interval of the most frequently read sections. */
-export const USUAL_POLL_MS = 15_000
+export const DEFAULT_POLL_MS = 15_000
 
 /** Views older than this are not used for decisions. The guards apply the same limit. */
 export const VIEW_LIMIT_MS = 60_000
@@ -32,11 +32,11 @@ const LIMITS: Readonly<Record<Section, { readonly polls: number } | { readonly m
 }
 
 /** Returns the age in milliseconds up to which a reading of `section` is fresh. */
-export function limitMs(section: Section, pollMs = USUAL_POLL_MS): number {
+export function limitMs(section: Section, pollMs = DEFAULT_POLL_MS): number {
   const limit = LIMITS[section]
   return 'ms' in limit ? limit.ms : Math.max(VIEW_LIMIT_MS, limit.polls * pollMs)
 }
 
-export function isFresh(section: Section, read: Read<unknown> | undefined, now: At, pollMs = USUAL_POLL_MS): boolean {
+export function isFresh(section: Section, read: Read<unknown> | undefined, now: At, pollMs = DEFAULT_POLL_MS): boolean {
   return read !== undefined && elapsedMs(read.at, now) <= limitMs(section, pollMs)
 }

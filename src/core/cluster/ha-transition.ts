@@ -1,4 +1,4 @@
-import { list, spell } from '../phrase.ts'
+import { durationText, list } from '../phrase.ts'
 import type { ClusterModel } from './model-types.ts'
 import type { HaService, HaStatus } from './types.ts'
 
@@ -23,7 +23,7 @@ export function haTransition(model: ClusterModel): HaTransition {
   const missing = model.nodes.some(({ errors }) => errors.ha?.code === 'not-supported')
   if (ha === undefined) return missing ? { fenced: [] } : { busy: 'The HA status has not been read yet.', fenced: [] }
   if (!ha.fresh) {
-    return { busy: `The HA status was last read ${spell(ha.ageMs)} ago.`, fenced: [] }
+    return { busy: `The HA status was last read ${durationText(ha.ageMs)} ago.`, fenced: [] }
   }
   return transitionOf(ha.value, (node) => model.nodes.some(({ name, online }) => name === node && online === true))
 }
@@ -33,7 +33,7 @@ function transitionOf(ha: HaStatus, isOnline: (node: string) => boolean): HaTran
   const lost = Object.keys(ha.nodeStates).filter((node) => NODE_LOST.has(ha.nodeStates[node] ?? ''))
   const masterLost = ha.services.length > 0 && ha.master !== undefined && !isOnline(ha.master.node)
   const words = [
-    ...moving.slice(0, 4).map(moves),
+    ...moving.slice(0, 4).map(describeMove),
     ...(moving.length > 4
       ? [`${moving.length - 4} more ${moving.length === 5 ? 'service is' : 'services are'} moving`]
       : []),
@@ -53,6 +53,6 @@ function transitionOf(ha: HaStatus, isOnline: (node: string) => boolean): HaTran
   }
 }
 
-function moves({ sid, state, node }: HaService): string {
+function describeMove({ sid, state, node }: HaService): string {
   return state === 'fence' ? `${sid} is waiting for ${node} to be fenced` : `${sid} on ${node} is in state ${state}`
 }

@@ -1,16 +1,16 @@
 import { type BackupsByGuest, backupJobOf, isBackupExpected } from './backup-results.ts'
-import { type Asked, type Believed, believeOf } from './believed.ts'
+import { readingOfNode, type TrustedReading, type ViewContext } from './believed.ts'
 import type { GuestModel } from './model-types.ts'
 import { isRunning, taskOnGuest } from './tasks.ts'
 import type { Backups, GuestConfig, GuestRow, HaStatus, Resources, Task } from './types.ts'
 
 export type GuestSources = {
-  readonly asked: Asked
-  readonly resources: Believed<Resources> | undefined
+  readonly asked: ViewContext
+  readonly resources: TrustedReading<Resources> | undefined
   /** Reports whether a node is online in the trusted view. Without a trusted view it is always false. */
   readonly isOnline: (node: string) => boolean
-  readonly ha: Believed<HaStatus> | undefined
-  readonly backups: Believed<Backups> | undefined
+  readonly ha: TrustedReading<HaStatus> | undefined
+  readonly backups: TrustedReading<Backups> | undefined
   readonly tasks: readonly Task[]
   readonly results: BackupsByGuest
 }
@@ -78,10 +78,10 @@ function runningOf({ status, node }: GuestRow, { resources, isOnline }: GuestSou
 }
 
 /** Returns the newest configuration that any node reported for each guest, because guests can move between nodes. */
-function settingsOf(asked: Asked): ReadonlyMap<string, { readonly config: GuestConfig; readonly ageMs: number }> {
+function settingsOf(asked: ViewContext): ReadonlyMap<string, { readonly config: GuestConfig; readonly ageMs: number }> {
   const newest = new Map<string, { readonly config: GuestConfig; readonly ageMs: number }>()
   for (const view of Object.values(asked.views.views)) {
-    const reading = believeOf(asked, view, 'guests')
+    const reading = readingOfNode(asked, view, 'guests')
     if (reading === undefined) continue
     const { ageMs, value } = reading
     for (const id in value) {

@@ -1,9 +1,9 @@
 import type { QuorumMargin } from '../state/features/update-observation.ts'
 import { elapsedMs } from '../time.ts'
-import type { Standing } from './agreement.ts'
-import { type Asked, type Believed, believeOf, type Field } from './believed.ts'
+import type { ViewQuality } from './agreement.ts'
+import { readingOfNode, type TrustedReading, type ViewContext, type ViewField } from './believed.ts'
 import type { NodeModel } from './model-types.ts'
-import { maintenancePoint } from './since.ts'
+import { maintenanceFactKey } from './since.ts'
 import {
   type ClusterStatus,
   type HaStatus,
@@ -15,13 +15,13 @@ import {
 } from './types.ts'
 
 export type NodeSources = {
-  readonly asked: Asked
+  readonly asked: ViewContext
   readonly believed: ClusterStatus | undefined
   readonly margin: QuorumMargin | undefined
-  readonly ha: Believed<HaStatus> | undefined
+  readonly ha: TrustedReading<HaStatus> | undefined
   /** The HA status in the cluster file system of the responding nodes. It stops changing when they lose quorum. */
   readonly lastHa: HaStatus | undefined
-  readonly resources: Believed<Resources> | undefined
+  readonly resources: TrustedReading<Resources> | undefined
 }
 
 /** Builds a model of every node that appears in any view or has an endpoint. */
@@ -65,14 +65,14 @@ function judgeNode(name: string, sources: NodeSources): NodeModel {
     isThere,
     stopping: stoppingOf(name, lastHa, isThere, isLeavingMaintenance(name, asked)),
     row,
-    ...ownOf(asked, view, online, row?.uptimeS),
+    ...ownReadingsOf(asked, view, online, row?.uptimeS),
     errors: view?.errors ?? {},
     ages: view === undefined ? {} : agesOf(asked, view),
   }
 }
 
-function presence(name: string, { views, agreement }: Asked): boolean | undefined {
-  const newest = (standing: Standing) =>
+function presence(name: string, { views, agreement }: ViewContext): boolean | undefined {
+  const newest = (standing: ViewQuality) =>
     Object.values(agreement.views)
       .filter((view) => view.node !== name && view.standing === standing)
       .sort((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]
@@ -122,9 +122,9 @@ function stoppingOf(
 /** An LRM needs about 20 s to notice that maintenance was withdrawn (`update_service_status` in PVE/HA/LRM.pm). */
 const LEAVING_MAINTENANCE_MS = 60_000
 
-function isLeavingMaintenance(name: string, { views, now }: Asked): boolean {
+function isLeavingMaintenance(name: string, { views, now }: ViewContext): boolean {
   return Object.values(views.views).some(({ ha }) => {
-    const changedAt = ha?.since?.[maintenancePoint(name)]
+    const changedAt = ha?.since?.[maintenanceFactKey(name)]
     return changedAt !== undefined && elapsedMs(changedAt, now) < LEAVING_MAINTENANCE_MS
   })
 }
@@ -134,8 +134,13 @@ function lrmOf(name: string, ha: HaStatus) {
 }
 
 /** Returns the fields that come from the node's own endpoint. */
-function ownOf(asked: Asked, view: NodeView | undefined, online: boolean | undefined, rowUptimeS: number | undefined) {
-  const of = <F extends Field>(field: F) => (view === undefined ? undefined : believeOf(asked, view, field))
+function ownReadingsOf(
+  asked: ViewContext,
+  view: NodeView | undefined,
+  online: boolean | undefined,
+  rowUptimeS: number | undefined,
+) {
+  const of = <F extends ViewField>(field: F) => (view === undefined ? undefined : readingOfNode(asked, view, field))
   const own = of('own')
   const status = own?.fresh === true ? own.value : undefined
   const updates = of('updates')
@@ -159,12 +164,12 @@ function rebootRequired({ runningKernel, newestKernel }: Updates): boolean | und
   return runningKernel !== newestKernel
 }
 
-function lastMember(asked: Asked, name: string): Member | undefined {
+function lastMember(asked: ViewContext, name: string): Member | undefined {
   const views = Object.values(asked.views.views)
   return views.flatMap(({ status }) => status?.value.members ?? []).find((member) => member.name === name)
 }
 
-function agesOf({ now }: Asked, view: NodeView): NodeModel['ages'] {
+function agesOf({ now }: ViewContext, view: NodeView): NodeModel['ages'] {
   const ages = SECTIONS.flatMap((section) => {
     const read = view[section === 'node' ? 'own' : section]
     return read === undefined ? [] : [[section, elapsedMs(read.at, now)] as const]

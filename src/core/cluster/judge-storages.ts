@@ -1,10 +1,10 @@
-import { type Asked, type Believed, believeOf } from './believed.ts'
+import { readingOfNode, type TrustedReading, type ViewContext } from './believed.ts'
 import type { StorageModel } from './model-types.ts'
 import type { Resources, StorageRow, StorageStatus } from './types.ts'
 
 export type StorageSources = {
-  readonly asked: Asked
-  readonly resources: Believed<Resources> | undefined
+  readonly asked: ViewContext
+  readonly resources: TrustedReading<Resources> | undefined
   readonly isOnline: (node: string) => boolean
 }
 
@@ -12,14 +12,14 @@ export type StorageSources = {
 export function judgeStorages(sources: StorageSources): readonly StorageModel[] {
   const found = new Map<string, StorageModel>()
   for (const row of sources.resources?.value.storages ?? []) {
-    found.set(`${row.node}/${row.storage}`, ofRow(row, sources))
+    found.set(`${row.node}/${row.storage}`, fromResourceRow(row, sources))
   }
   for (const view of Object.values(sources.asked.views.views)) {
-    const reading = believeOf(sources.asked, view, 'storage')
+    const reading = readingOfNode(sources.asked, view, 'storage')
     if (reading?.fresh !== true || !sources.isOnline(view.node)) continue
     for (const status of reading.value) {
       const key = `${view.node}/${status.storage}`
-      if (status.enabled) found.set(key, ofStatus(view.node, status, reading.ageMs, found.get(key)))
+      if (status.enabled) found.set(key, fromNodeStatus(view.node, status, reading.ageMs, found.get(key)))
       else found.delete(key)
     }
   }
@@ -28,7 +28,7 @@ export function judgeStorages(sources: StorageSources): readonly StorageModel[] 
 
 const keyOf = ({ storage, node }: StorageModel) => `${storage}/${node}`
 
-function ofRow(row: StorageRow, { resources, isOnline }: StorageSources): StorageModel {
+function fromResourceRow(row: StorageRow, { resources, isOnline }: StorageSources): StorageModel {
   const known = resources?.fresh === true && isOnline(row.node) && row.status !== 'unknown'
   return {
     storage: row.storage,
@@ -44,7 +44,12 @@ function ofRow(row: StorageRow, { resources, isOnline }: StorageSources): Storag
 }
 
 /** Proxmox reports the size of an inactive storage as 0, so the last known size is kept. */
-function ofStatus(node: string, status: StorageStatus, ageMs: number, row: StorageModel | undefined): StorageModel {
+function fromNodeStatus(
+  node: string,
+  status: StorageStatus,
+  ageMs: number,
+  row: StorageModel | undefined,
+): StorageModel {
   const { storage, type, content, shared, active, totalBytes } = status
   const sized = totalBytes > 0 || row === undefined ? status : row
   return {

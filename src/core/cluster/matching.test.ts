@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { ago, NOON, SECOND } from '../../../test/faces/clock.ts'
-import { calm } from '../../../test/faces/situation.ts'
+import { healthySiteState } from '../../../test/faces/situation.ts'
 import { decide } from '../decide.ts'
 import { refusalsFor } from '../guards/evaluate.ts'
 import type { HostPolicy } from '../state/policy.ts'
@@ -58,29 +58,33 @@ describe('an unmatched host', () => {
     refusalsFor(state, state.policy.hosts[3] as HostPolicy, purpose, NOON)
 
   it.each(['recovery', 'update', 'ups'] as const)('an unmatched host is not cycled for %s', (purpose) => {
-    expect(refusals(feed(calm(), feedsWith({})).state, purpose)).toContainEqual({
+    expect(refusals(feed(healthySiteState(), feedsWith({})).state, purpose)).toContainEqual({
       code: 'peers-unknown',
       sentence: expect.stringContaining('no host matches pve3. Set hosts[].node'),
     })
   })
 
   it('an unmatched host gets the guards of its node once the node is configured', () => {
-    const codes = refusals(feed(calm(), feedsWith({ node: 'pve3' })).state, 'recovery').map(({ code }) => code)
+    const codes = refusals(feed(healthySiteState(), feedsWith({ node: 'pve3' })).state, 'recovery').map(
+      ({ code }) => code,
+    )
     expect(codes).toContain('peers-see-it')
     expect(codes).not.toContain('peers-unknown')
   })
 
   it('an operator may cycle an unmatched host, unless the watchdog may be running on it', () => {
     const feeds = feedsWith({})
-    expect(refusals(feed(calm(), feeds).state, 'operator')).toEqual([])
+    expect(refusals(feed(healthySiteState(), feeds).state, 'operator')).toEqual([])
     const peers = Object.fromEntries(
       Object.entries(feeds.peers).map(([name, view]) => [name, { ...view, ownNodeWithoutHost: 'pve3' }]),
     )
-    expect(refusals(feed(calm(), { ...feeds, peers }).state, 'operator')).toMatchObject([{ code: 'runs-here' }])
+    expect(refusals(feed(healthySiteState(), { ...feeds, peers }).state, 'operator')).toMatchObject([
+      { code: 'runs-here' },
+    ])
   })
 
   it('an unmatched host raises an alert that names the key, survives missing views, and resolves when the key is set', () => {
-    const fired = decide(feed(calm(), feedsWith({}), ago(11 * SECOND)).state, { kind: 'wake' }, NOON)
+    const fired = decide(feed(healthySiteState(), feedsWith({}), ago(11 * SECOND)).state, { kind: 'wake' }, NOON)
     expect(fired.incoming).toMatchObject([
       {
         status: 'firing',

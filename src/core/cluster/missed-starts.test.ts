@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { later } from '../time.ts'
 import { type BootMemory, watchBoots } from './boots.ts'
-import { type GuestLook, judgeStart, type MissedStarts, missedStart, sayStarted } from './missed-starts.ts'
+import { describeStarted, judgeStart, type MissedStarts, missedStart, type PreStartReading } from './missed-starts.ts'
 import { judgeCluster } from './model.ts'
 import {
   config,
@@ -40,7 +40,7 @@ const started = (spec: LabSpec, ...more: Parameters<typeof step> extends [unknow
 describe('guests that did not start at boot', () => {
   it('missed guests are started once each, in start order and after their delays', () => {
     const first = step(missed)
-    expect(first.start && sayStarted(first.start)).toBe(
+    expect(first.start && describeStarted(first.start)).toBe(
       'g102 (qemu/102) did not start when pve1 booted, although it is set to. The watchdog has started it.',
     )
     const waiting = step(missed, first.state, first.boots)
@@ -227,7 +227,7 @@ describe('evidence from the startall task', () => {
     expect(started(spec([broken]), off.state, off.boots, later(NOW, 60_000))).toBeUndefined()
   })
 
-  const last = (each: LabSpec, look: Partial<GuestLook> = {}) => {
+  const last = (each: LabSpec, look: Partial<PreStartReading> = {}) => {
     const model = judgeCluster(lab(each), NOW)
     const { start } = step(each)
     return start && judgeStart(start, { config: config(), ...look }, model)

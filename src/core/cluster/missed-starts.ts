@@ -1,10 +1,10 @@
 import { type At, elapsedMs, later } from '../time.ts'
 import type { NodeBoot } from './boot-start.ts'
-import { type BootVerdict, judgeBootStart, whyNotWhole } from './boot-start.ts'
+import { type BootVerdict, judgeBootStart, whyTaskListIncomplete } from './boot-start.ts'
 import type { BootMemory } from './boots.ts'
 import { guestName, isManagedByHa, isSilenced } from './guest-duty.ts'
 import type { ClusterModel, GuestModel, StorageModel } from './model-types.ts'
-import { isRunning, OF_MANY_GUESTS } from './tasks.ts'
+import { BULK_TASKS, isRunning } from './tasks.ts'
 import type { GuestConfig, Task } from './types.ts'
 
 /** The start attempts by node. Each guest is tried once per boot, whatever the outcome. */
@@ -44,13 +44,13 @@ export function missedStart(
   boots: BootMemory,
   isHeld: (node: string) => boolean = () => false,
 ): StartStep {
-  const state = ofThisBoot(before, boots)
+  const state = attemptsOfCurrentBoot(before, boots)
   if (!mayStart(model)) return { state }
   let waitUntil: At | undefined
   for (const { name, online, inMaintenance } of model.nodes) {
     const boot = boots[name]
     if (online !== true || inMaintenance || boot === undefined || !boot.caught || !boot.settled) continue
-    if (model.tasks.some((task) => task.node === name && isRunning(task) && OF_MANY_GUESTS.has(task.type))) continue
+    if (model.tasks.some((task) => task.node === name && isRunning(task) && BULK_TASKS.has(task.type))) continue
     const tried = state[name] ?? { boot: boot.number, tried: [] }
     const next = missedOn(name, boot, model).find(
       (guest) => !tried.tried.includes(guest.id) && isReady(guest, model.storages),
@@ -83,7 +83,7 @@ export function missedOn(node: string, boot: NodeBoot, model: ClusterModel): rea
 }
 
 /** The data that is read about a guest right before it is started. */
-export type GuestLook = {
+export type PreStartReading = {
   readonly config: GuestConfig
   /** All tasks on the guest's node since the boot. Undefined if they could not be read. */
   readonly tasks?: readonly Task[]
@@ -95,7 +95,7 @@ export type GuestLook = {
  */
 export function judgeStart(
   { guest, node, boot }: MissedStart,
-  { config, tasks }: GuestLook,
+  { config, tasks }: PreStartReading,
   model: ClusterModel,
 ): BootVerdict | { readonly is: 'locked' } {
   if (!config.onboot) return { is: 'unwanted', why: 'it is no longer set to start at boot' }
@@ -103,7 +103,7 @@ export function judgeStart(
   const now = { ...guest, createdS: config.createdS }
   if (tasks === undefined) {
     const verdict = judgeBootStart(now, boot, model.tasks)
-    const why = whyNotWhole(now, boot, model.tasks)
+    const why = whyTaskListIncomplete(now, boot, model.tasks)
     return verdict.is === 'missed' && why !== undefined ? { is: 'unsure', why } : verdict
   }
   const logs = new Map(model.tasks.map(({ upid, log }) => [upid, log]))
@@ -114,11 +114,11 @@ export function judgeStart(
   return judgeBootStart(now, boot, [...model.tasks.filter((task) => task.node !== node), ...here], true)
 }
 
-export function sayStarted({ guest, node }: MissedStart): string {
+export function describeStarted({ guest, node }: MissedStart): string {
   return `${guestName(guest)} did not start when ${node} booted, although it is set to. The watchdog has started it.`
 }
 
-export function sayLeft({ guest, node }: MissedStart, why: string): string {
+export function describeNotStarted({ guest, node }: MissedStart, why: string): string {
   return `${guestName(guest)} has not run since ${node} booted. The watchdog is not starting it: ${why}.`
 }
 
@@ -163,7 +163,7 @@ function byOrder(a: GuestModel, b: GuestModel): number {
   return (a.order ?? Number.MAX_SAFE_INTEGER) - (b.order ?? Number.MAX_SAFE_INTEGER) || a.vmid - b.vmid
 }
 
-function ofThisBoot(before: MissedStarts, boots: BootMemory): MissedStarts {
+function attemptsOfCurrentBoot(before: MissedStarts, boots: BootMemory): MissedStarts {
   return Object.fromEntries(Object.entries(before).filter(([node, { boot }]) => boots[node]?.number === boot))
 }
 

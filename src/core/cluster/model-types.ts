@@ -1,7 +1,7 @@
 import type { QDevice, QuorumMargin } from '../state/features/update-observation.ts'
 import type { At } from '../time.ts'
-import type { Agreement, Standing } from './agreement.ts'
-import type { Believed } from './believed.ts'
+import type { Agreement, ViewQuality } from './agreement.ts'
+import type { TrustedReading } from './believed.ts'
 import type {
   Backups,
   Ceph,
@@ -33,17 +33,17 @@ export type ClusterModel = {
   readonly margin?: QuorumMargin
   /** The votes per node. Undefined if no node reports them; each node then counts as one vote. */
   readonly votes?: readonly NodeVotes[]
-  readonly qdevice?: Believed<QDevice>
-  readonly ha?: Believed<HaStatus>
+  readonly qdevice?: TrustedReading<QDevice>
+  readonly ha?: TrustedReading<HaStatus>
   readonly nodes: readonly NodeModel[]
   readonly guests: readonly GuestModel[]
   readonly storages: readonly StorageModel[]
   readonly replication: readonly ReplicationModel[]
-  readonly backups?: Believed<Backups>
+  readonly backups?: TrustedReading<Backups>
   readonly brokenBackups: readonly BrokenBackup[]
   /** All known tasks, newest first. Running tasks have no end time. */
   readonly tasks: readonly Task[]
-  readonly ceph?: Believed<Ceph>
+  readonly ceph?: TrustedReading<Ceph>
   /** The age and freshness of the newest reading of each cluster-wide section. */
   readonly sections: Readonly<Partial<Record<Section, SectionState>>>
   /** The endpoints that have not returned a view. */
@@ -59,7 +59,7 @@ export type NodeModel = {
   /** Whether the node is online in the trusted view. Undefined if there is no trusted view. */
   readonly online?: boolean
   /** How far the node's own view can be trusted. It is also `silent` if the node has no endpoint. */
-  readonly standing: Standing
+  readonly standing: ViewQuality
   /** True if the node has its own endpoint and that endpoint has responded at least once. */
   readonly asked: boolean
   readonly viewAgeMs?: number
@@ -82,14 +82,14 @@ export type NodeModel = {
   readonly stopping?: 'rebooting' | 'shut-down'
   /** The node's resource row, which is present only while the node is online. */
   readonly row?: NodeRow
-  readonly own?: Believed<NodeStatus>
+  readonly own?: TrustedReading<NodeStatus>
   readonly uptimeS?: number
   readonly version?: string
   readonly kernel?: string
-  readonly updates?: Believed<Updates>
+  readonly updates?: TrustedReading<Updates>
   readonly rebootRequired?: boolean
-  readonly certificates?: Believed<readonly Certificate[]>
-  readonly services?: Believed<readonly ServiceState[]>
+  readonly certificates?: TrustedReading<readonly Certificate[]>
+  readonly services?: TrustedReading<readonly ServiceState[]>
   /** The node's clock minus the watchdog's clock, in seconds. */
   readonly clockOffsetS?: number
   readonly errors: Readonly<Partial<Record<Section, ReadError>>>

@@ -11,7 +11,7 @@ import { judgeConditions } from './conditions/judge.ts'
 import { intervalS } from './conditions/schedule.ts'
 import { judgeCluster } from './model.ts'
 import { ago, config, guest, type LabSpec, lab, lrm, NOW, nodeStatus, read, storage, task } from './testing/lab.ts'
-import { held, sceneOf } from './testing/scene.ts'
+import { contextOf, held } from './testing/scene.ts'
 import type { ClusterViews, NodeView, Read } from './types.ts'
 
 const model = (spec: LabSpec = {}) => judgeCluster(lab(spec), NOW)
@@ -262,7 +262,7 @@ describe('the recorded cluster', () => {
       ['pve2', true],
       ['pve3', false],
     ])
-    const alerts = held(judgeConditions(sceneOf(recorded('nodedown')), []).findings)
+    const alerts = held(judgeConditions(contextOf(recorded('nodedown')), []).findings)
     expect(alerts).toContain('PveNodeOffline home/pve3')
     expect(alerts).not.toContain('PveMarginZero home')
   })

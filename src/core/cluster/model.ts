@@ -1,9 +1,16 @@
 import type { QDevice } from '../state/features/update-observation.ts'
 import type { At } from '../time.ts'
-import { agree, type Standing } from './agreement.ts'
+import { compareViews, type ViewQuality } from './agreement.ts'
 import { backupsByGuest, brokenBackups } from './backup-results.ts'
-import { type Asked, type Believed, believe, believeOf, type Field, type Value } from './believed.ts'
-import { USUAL_POLL_MS } from './freshness.ts'
+import {
+  newestTrustedReading,
+  readingOfNode,
+  type TrustedReading,
+  type ViewContext,
+  type ViewField,
+  type ViewFieldValue,
+} from './believed.ts'
+import { DEFAULT_POLL_MS } from './freshness.ts'
 import { judgeGuests } from './judge-guests.ts'
 import { judgeNodes } from './judge-nodes.ts'
 import { judgeStorages } from './judge-storages.ts'
@@ -15,22 +22,22 @@ import type { ClusterViews, HaStatus, Section } from './types.ts'
 import { SECTIONS } from './types.ts'
 
 /** Compares and merges the views of one cluster into the model that the UI, metrics, alerts and guards use. */
-export function judgeCluster(views: ClusterViews, now: At, pollMs = USUAL_POLL_MS): ClusterModel {
-  const agreement = agree(views, now, pollMs)
-  const asked: Asked = { views, agreement, now, pollMs }
+export function judgeCluster(views: ClusterViews, now: At, pollMs = DEFAULT_POLL_MS): ClusterModel {
+  const agreement = compareViews(views, now, pollMs)
+  const asked: ViewContext = { views, agreement, now, pollMs }
   const trusted = agreement.believed !== undefined
   const believed = views.views[agreement.believed ?? '']?.status?.value
   const online = new Set(believed?.members.filter((member) => member.online).map(({ name }) => name))
   const isOnline = (node: string) => online.has(node)
-  const ha = believe(asked, 'ha')
+  const ha = newestTrustedReading(asked, 'ha')
   const qdevices = qdevicesOf(asked, isOnline)
-  const qdevice = combinedQdevice(qdevices) ?? believe(asked, 'qdevice')
-  const resources = believe(asked, 'resources') ?? lastResort(asked, 'resources')
-  const backups = believe(asked, 'backups')
+  const qdevice = combinedQdevice(qdevices) ?? newestTrustedReading(asked, 'qdevice')
+  const resources = newestTrustedReading(asked, 'resources') ?? lastKnownReading(asked, 'resources')
+  const backups = newestTrustedReading(asked, 'backups')
   const tasks = tasksOf(asked, isOnline)
   const results = backupsByGuest(tasks)
   const guests = judgeGuests({ asked, resources, isOnline, ha, backups, tasks, results })
-  const votes = believe(asked, 'votes')?.value
+  const votes = newestTrustedReading(asked, 'votes')?.value
   const connected = qdevices.filter(({ value }) => value.state === 'connected').length
   const margin = believed && marginOf(believed, votes, qdevice?.value, connected)
   return {
@@ -50,7 +57,7 @@ export function judgeCluster(views: ClusterViews, now: At, pollMs = USUAL_POLL_M
     backups,
     brokenBackups: brokenBackups(tasks, guests, results),
     tasks,
-    ceph: believe(asked, 'ceph'),
+    ceph: newestTrustedReading(asked, 'ceph'),
     sections: sectionsOf(asked),
     unreached: views.unreached,
   }
@@ -60,37 +67,40 @@ export function judgeCluster(views: ClusterViews, now: At, pollMs = USUAL_POLL_M
  * Returns the QDevice state that each member reports. The last reading of a node that has left is from its shutdown, which
  * stops the daemon early.
  */
-function qdevicesOf(asked: Asked, isOnline: (node: string) => boolean): readonly Believed<QDevice>[] {
+function qdevicesOf(asked: ViewContext, isOnline: (node: string) => boolean): readonly TrustedReading<QDevice>[] {
   return Object.values(asked.views.views)
     .filter(({ node }) => isOnline(node) && asked.agreement.views[node]?.standing === 'fresh')
-    .flatMap((view) => believeOf(asked, view, 'qdevice') ?? [])
+    .flatMap((view) => readingOfNode(asked, view, 'qdevice') ?? [])
     .filter(({ fresh }) => fresh)
 }
 
 /** Returns the HA status from a responding node. It prefers one with quorum, because the others have frozen data. */
-function lastHaOf(asked: Asked): HaStatus | undefined {
-  const reported = (wanted: Standing) =>
+function lastHaOf(asked: ViewContext): HaStatus | undefined {
+  const reported = (wanted: ViewQuality) =>
     Object.values(asked.views.views)
       .filter(({ node, errors }) => asked.agreement.views[node]?.standing === wanted && errors.status === undefined)
-      .flatMap((view) => believeOf(asked, view, 'ha') ?? [])
+      .flatMap((view) => readingOfNode(asked, view, 'ha') ?? [])
       .filter(({ fresh }) => fresh)
       .sort((a, b) => a.ageMs - b.ageMs)[0]
   return (reported('fresh') ?? reported('no-quorum'))?.value
 }
 
 /** Returns the newest reading from any node. It is shown as the last known value when no node has quorum. */
-function lastResort<F extends Field>(asked: Asked, field: F): Believed<Value<F>> | undefined {
-  const reported = Object.values(asked.views.views).flatMap((view) => believeOf(asked, view, field) ?? [])
+function lastKnownReading<F extends ViewField>(
+  asked: ViewContext,
+  field: F,
+): TrustedReading<ViewFieldValue<F>> | undefined {
+  const reported = Object.values(asked.views.views).flatMap((view) => readingOfNode(asked, view, field) ?? [])
   return reported.sort((a, b) => a.ageMs - b.ageMs)[0]
 }
 
 /**
  * Merges the replication jobs. Only the source node reports a job, and that changes on migration, so the newest wins.
  */
-function replicationOf(asked: Asked): readonly ReplicationModel[] {
+function replicationOf(asked: ViewContext): readonly ReplicationModel[] {
   const jobs = new Map<string, ReplicationModel>()
   for (const view of Object.values(asked.views.views)) {
-    const reported = believeOf(asked, view, 'replication')
+    const reported = readingOfNode(asked, view, 'replication')
     if (reported === undefined) continue
     for (const job of reported.value) {
       const known = jobs.get(job.id)
@@ -102,9 +112,9 @@ function replicationOf(asked: Asked): readonly ReplicationModel[] {
   return [...jobs.values()].sort((a, b) => (a.id < b.id ? -1 : 1))
 }
 
-function sectionsOf(asked: Asked): ClusterModel['sections'] {
+function sectionsOf(asked: ViewContext): ClusterModel['sections'] {
   const states = SECTIONS.flatMap((section: Section) => {
-    const reported = believe(asked, section === 'node' ? 'own' : section)
+    const reported = newestTrustedReading(asked, section === 'node' ? 'own' : section)
     const state: SectionState =
       reported === undefined ? { fresh: false } : { node: reported.node, ageMs: reported.ageMs, fresh: reported.fresh }
     return [[section, state] as const]

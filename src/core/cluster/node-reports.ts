@@ -1,5 +1,5 @@
 import type { EventCode } from '../codes.ts'
-import { clause } from '../phrase.ts'
+import { asClause } from '../phrase.ts'
 import { parseLine } from '../reboots/journal-line.ts'
 
 const PACKAGE = 'proxmox-watchdog-node'
@@ -21,7 +21,7 @@ export function nodeReports(node: string, lines: readonly string[]): { code: Eve
     const code = ALARMS.find(([start]) => line.message.startsWith(start))?.[1]
     if (code === undefined) continue
     newest.delete(code)
-    newest.set(code, `On ${node}, the ${clause(line.message.slice(0, MAX_MESSAGE_LENGTH).replace(':', ''))}.`)
+    newest.set(code, `On ${node}, the ${asClause(line.message.slice(0, MAX_MESSAGE_LENGTH).replace(':', ''))}.`)
   }
   return [...newest].map(([code, sentence]) => ({ code, sentence }))
 }

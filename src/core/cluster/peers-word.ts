@@ -1,9 +1,9 @@
-import type { Elsewhere, PeersWord } from '../state/types.ts'
+import type { PeerReports, UnseenVotes } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
-import type { JudgedView } from './agreement.ts'
+import type { RatedView } from './agreement.ts'
 import { expectedVotes } from './margin.ts'
 import type { ClusterModel } from './model-types.ts'
-import { memberPoint, WATCHED } from './since.ts'
+import { FIRST_READ_KEY, memberFactKey } from './since.ts'
 import type { ClusterViews, NodeView } from './types.ts'
 
 /** A node that had been offline this long when quorum was lost is assumed not to have returned at that moment. */
@@ -13,19 +13,19 @@ const LONG_AWAY_MS = 600_000
  * Summarizes what the other nodes report about `node`. `hostOf` maps a node to its configured host, and `stopped`
  * reports whether a node was shut down cleanly.
  */
-export function wordOn(
+export function peerReportOn(
   node: string,
   model: ClusterModel,
   views: ClusterViews,
   hostOf: (node: string) => string | undefined,
   stopped: (node: string) => boolean,
-): PeersWord {
+): PeerReports {
   const others = Object.values(model.agreement.views).filter((view) => view.node !== node)
   const quorate = others.filter(({ standing }) => standing === 'fresh')
   const heard = quorate.length > 0 ? quorate : others.filter(({ standing }) => standing === 'no-quorum')
   const newest = heard.toSorted((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]
   const isLost = quorate.length === 0 && heard.length > 0
-  const rivals = isLost ? elsewhere(node, heard, model, views, hostOf, stopped) : undefined
+  const rivals = isLost ? votesElsewhere(node, heard, model, views, hostOf, stopped) : undefined
   return {
     at: newest?.at,
     quorate: quorate.length > 0,
@@ -39,14 +39,14 @@ export function wordOn(
  * either, the whole cluster has lost it until a node returns. If they can, the responding nodes may be the isolated
  * side.
  */
-function elsewhere(
+function votesElsewhere(
   node: string,
-  heard: readonly JudgedView[],
+  heard: readonly RatedView[],
   { nodes }: ClusterModel,
   { views }: ClusterViews,
   hostOf: (node: string) => string | undefined,
   stopped: (node: string) => boolean,
-): Elsewhere | undefined {
+): UnseenVotes | undefined {
   const all = Object.values(views)
   const witnesses = heard.flatMap((view) => views[view.node] ?? [])
   // The voters are unknown until these sections have been read.
@@ -90,7 +90,7 @@ function hasNoQdevice(view: NodeView | undefined): boolean {
 /** Reports whether this view saw the node offline long before it lost quorum itself. */
 function wasLongAway({ status }: NodeView, name: string): boolean {
   const lostAt = status?.since?.quorum
-  const awayAt = status?.since?.[memberPoint(name)] ?? status?.since?.[WATCHED]
+  const awayAt = status?.since?.[memberFactKey(name)] ?? status?.since?.[FIRST_READ_KEY]
   if (status?.value.quorate !== false || lostAt === undefined || awayAt === undefined) return false
   return elapsedMs(awayAt, lostAt) >= LONG_AWAY_MS
 }

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import { watchStops } from './clean-stops.ts'
 import { reportedMargin } from './margin.ts'
 import { judgeCluster } from './model.ts'
-import { readAgain } from './since.ts'
+import { withChangeTimes } from './since.ts'
 import { haStatus, type LabSpec, lab, lrm, NOW, nodeStatus, read, task } from './testing/lab.ts'
 import { findingsIn, held } from './testing/scene.ts'
-import { uncutTasks } from './uncut-tasks.ts'
+import { uninterruptibleTasks } from './uncut-tasks.ts'
 
 const model = (spec: LabSpec) => judgeCluster(lab(spec), NOW)
 const connected = { qdevice: read({ state: 'connected', algorithm: 'LMS', words: 'Connected' } as const) }
@@ -38,8 +38,12 @@ const haWith = (mode: string, maintenanceWanted: string[]) =>
 
 test('an LRM that still reports a maintenance that was just withdrawn is not rebooting', () => {
   const withdrawn = (agoS: number) => {
-    const change = readAgain('ha', read(haWith('maintenance', ['pve2']), 200), read(haWith('maintenance', []), agoS))
-    return model({ view: { ha: readAgain('ha', change, read(change.value)) } })
+    const change = withChangeTimes(
+      'ha',
+      read(haWith('maintenance', ['pve2']), 200),
+      read(haWith('maintenance', []), agoS),
+    )
+    return model({ view: { ha: withChangeTimes('ha', change, read(change.value)) } })
   }
   expect(watchStops({}, withdrawn(20))).toEqual({})
   expect(watchStops({}, withdrawn(90))).toMatchObject({ pve2: { kind: 'rebooting' } })
@@ -52,5 +56,7 @@ test('a sign of a reboot ends when the LRM leaves maintenance on a node that nev
 })
 
 test('a bulk migration blocks power cuts', () => {
-  expect(uncutTasks(model({ tasks: [task('bulk-migrate', 'pve1')] })).pve1).toMatch(/a migration of several guests/)
+  expect(uninterruptibleTasks(model({ tasks: [task('bulk-migrate', 'pve1')] })).pve1).toMatch(
+    /a migration of several guests/,
+  )
 })

@@ -1,24 +1,24 @@
 import type { QDevice } from '../state/features/update-observation.ts'
 import { elapsedMs } from '../time.ts'
-import { saidAtOnce } from './since.ts'
+import { reportedConcurrently } from './since.ts'
 import type { Read } from './types.ts'
 
 export const DAEMON_STOPPED = 'corosync-qdevice is not running there'
 
-export type QDeviceWord = Read<QDevice> & { readonly node: string }
+export type QDeviceReading = Read<QDevice> & { readonly node: string }
 
 /**
  * Combines the QDevice states that the nodes report. Each node runs its own daemon, so a failure on any node counts. A
  * node whose daemon is stopped responds as if there were no QDevice (pve-cluster 9.1.6, PVE/API2/ClusterConfig.pm
  * returns `{}` without the socket), so that response is believed only if no other node has one.
  */
-export function combinedQdevice<W extends QDeviceWord>(readings: readonly W[]): W | undefined {
+export function combinedQdevice<W extends QDeviceReading>(readings: readonly W[]): W | undefined {
   const failed = readings.find(({ value }) => value.state === 'failed')
   if (failed !== undefined) return failed
   const having = readings.filter(({ value }) => value.state !== 'none')
   for (const dead of readings.filter(({ value }) => value.state === 'none')) {
     // If the QDevice was just added or removed, some nodes have not been polled since.
-    const device = having.find((other) => saidAtOnce(dead, other, 'qdevice'))
+    const device = having.find((other) => reportedConcurrently(dead, other, 'qdevice'))
     if (device === undefined) continue
     return { ...dead, value: { ...device.value, state: 'failed', words: DAEMON_STOPPED } }
   }

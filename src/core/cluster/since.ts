@@ -3,41 +3,44 @@ import { type At, elapsedMs } from '../time.ts'
 import type { ClusterStatus, HaStatus, Read, Section } from './types.ts'
 
 /** Extracts, for each section, the named facts on which nodes can contradict each other. */
-const POINTS: Readonly<Partial<Record<Section, (value: never) => Readonly<Record<string, unknown>>>>> = {
+const COMPARED_FACTS: Readonly<Partial<Record<Section, (value: never) => Readonly<Record<string, unknown>>>>> = {
   status: ({ quorate, configVersion, members }: ClusterStatus) => ({
     quorum: quorate,
     configuration: configVersion,
-    ...Object.fromEntries(members.map(({ name, online }) => [memberPoint(name), online])),
+    ...Object.fromEntries(members.map(({ name, online }) => [memberFactKey(name), online])),
   }),
   qdevice: ({ state }: QDevice) => ({ qdevice: state === 'none' }),
   ha: ({ lrms, maintenanceWanted }: HaStatus) =>
-    Object.fromEntries(lrms.map(({ node }) => [maintenancePoint(node), maintenanceWanted?.includes(node) === true])),
+    Object.fromEntries(lrms.map(({ node }) => [maintenanceFactKey(node), maintenanceWanted?.includes(node) === true])),
 }
 
-export function maintenancePoint(node: string): string {
+export function maintenanceFactKey(node: string): string {
   return `maintenance ${node}`
 }
 
 /** The key under which the time of the first reading is stored. */
-export const WATCHED = 'watched'
+export const FIRST_READ_KEY = 'watched'
 
-export function memberPoint(node: string): string {
+export function memberFactKey(node: string): string {
   return `member ${node}`
 }
 
 /**
  * Annotates a new reading with the time since which each fact has had its value, using the previous reading `before`.
  */
-export function readAgain<T>(section: Section, before: Read<T> | undefined, read: Read<T>): Read<T> {
-  const pointsOf = POINTS[section] as ((value: T) => Readonly<Record<string, unknown>>) | undefined
+export function withChangeTimes<T>(section: Section, before: Read<T> | undefined, read: Read<T>): Read<T> {
+  const pointsOf = COMPARED_FACTS[section] as ((value: T) => Readonly<Record<string, unknown>>) | undefined
   if (pointsOf === undefined) return read
-  if (before === undefined) return { ...read, since: { [WATCHED]: read.at } }
+  if (before === undefined) return { ...read, since: { [FIRST_READ_KEY]: read.at } }
   const was = pointsOf(before.value)
   const since = Object.entries(pointsOf(read.value)).flatMap(([point, says]): [string, At][] => {
     const at = was[point] === says ? before.since?.[point] : read.at
     return at === undefined ? [] : [[point, at]]
   })
-  return { ...read, since: { [WATCHED]: before.since?.[WATCHED] ?? before.at, ...Object.fromEntries(since) } }
+  return {
+    ...read,
+    since: { [FIRST_READ_KEY]: before.since?.[FIRST_READ_KEY] ?? before.at, ...Object.fromEntries(since) },
+  }
 }
 
 /** Nodes may notice and report the same change up to this far apart. */
@@ -49,7 +52,7 @@ type Dated = Pick<Read<unknown>, 'at' | 'since'>
  * Reports whether two nodes held their different values for a fact at the same time. Nodes are polled at different
  * times, so a reading from before a change does not contradict one from after it.
  */
-export function saidAtOnce(a: Dated, b: Dated, point: string): boolean {
+export function reportedConcurrently(a: Dated, b: Dated, point: string): boolean {
   const until = elapsedMs(a.at, b.at) < 0 ? b.at : a.at
   return [a, b].every(({ since }) => {
     const from = since?.[point]

@@ -14,7 +14,7 @@ const BLOCKING =
  * unhealthy.
  */
 export function storageTrouble({ storages, ceph }: Pick<ClusterModel, 'storages' | 'ceph'>): string | undefined {
-  const gone = [...sharedOfGuests(storages)].filter(([, those]) => isGone(those)).map(([storage]) => storage)
+  const gone = [...sharedGuestStorages(storages)].filter(([, those]) => isGone(those)).map(([storage]) => storage)
   if (gone.length > 0) {
     const many = gone.length > 1
     return `Shared ${many ? 'storages' : 'storage'} ${list(gone)} ${many ? 'are' : 'is'} inactive on every node.`
@@ -30,7 +30,7 @@ export function cephTrouble({ health, checks }: NonNullable<ClusterModel['ceph']
   return `Ceph is HEALTH_ERR${checks.length === 0 ? '' : `: ${list(checks.slice(0, 3))}`}.`
 }
 
-export function sharedOfGuests(storages: readonly StorageModel[]): ReadonlyMap<string, readonly StorageModel[]> {
+export function sharedGuestStorages(storages: readonly StorageModel[]): ReadonlyMap<string, readonly StorageModel[]> {
   const shared = new Map<string, StorageModel[]>()
   for (const storage of storages) {
     if (!storage.shared || !holdsGuests(storage)) continue

@@ -1,17 +1,17 @@
-import { type Asked, believe, believeOf } from './believed.ts'
+import { newestTrustedReading, readingOfNode, type ViewContext } from './believed.ts'
 import type { Task } from './types.ts'
 
 /**
  * Returns all known tasks, newest first. Running tasks of an offline node are omitted as outdated, unless the node
  * itself reported them recently.
  */
-export function tasksOf(asked: Asked, isOnline: (node: string) => boolean): readonly Task[] {
+export function tasksOf(asked: ViewContext, isOnline: (node: string) => boolean): readonly Task[] {
   const byId = new Map<string, Task>()
-  for (const task of believe(asked, 'tasks')?.value ?? []) {
+  for (const task of newestTrustedReading(asked, 'tasks')?.value ?? []) {
     if (task.endS !== undefined || isOnline(task.node)) byId.set(task.upid, task)
   }
   for (const view of Object.values(asked.views.views)) {
-    const reading = believeOf(asked, view, 'tasks')
+    const reading = readingOfNode(asked, view, 'tasks')
     if (reading?.fresh !== true) continue
     for (const task of reading.value) {
       const known = byId.get(task.upid)
@@ -33,7 +33,7 @@ export function endedOk({ status = '' }: Task): boolean {
 }
 
 /** The tasks that start, stop or move many guests (PVE/API2/Nodes.pm and PVE/API2/Cluster/BulkAction/Guest.pm). */
-export const OF_MANY_GUESTS: ReadonlySet<string> = new Set([
+export const BULK_TASKS: ReadonlySet<string> = new Set([
   'startall',
   'stopall',
   'migrateall',
@@ -51,7 +51,7 @@ export function taskOnGuest(running: readonly Task[], vmid: number, node: string
   const own = running.find((task) => isAbout(task, vmid))
   if (own !== undefined) return own
   return running.find(
-    (task) => task.node === node && (OF_MANY_GUESTS.has(task.type) || (task.type === 'vzdump' && task.id === '')),
+    (task) => task.node === node && (BULK_TASKS.has(task.type) || (task.type === 'vzdump' && task.id === '')),
   )
 }
 

@@ -8,7 +8,7 @@ import type { Task } from './types.ts'
  * and stops are omitted, because they can be repeated. Two cases cannot be detected: replication runs without a task,
  * and an upgrade from the web interface looks like any other console (`vncshell`).
  */
-const MUST_NOT_BE_CUT: Readonly<Record<string, string>> = {
+const UNINTERRUPTIBLE_TASKS: Readonly<Record<string, string>> = {
   vzdump: 'a backup',
   qmrestore: 'a restore',
   vzrestore: 'a restore',
@@ -44,20 +44,20 @@ const MUST_NOT_BE_CUT: Readonly<Record<string, string>> = {
 }
 
 /** Describes the uninterruptible tasks on each node. Offline nodes that do not respond are not included. */
-export function uncutTasks({ tasks }: Pick<ClusterModel, 'tasks'>): Readonly<Record<string, string>> {
+export function uninterruptibleTasks({ tasks }: Pick<ClusterModel, 'tasks'>): Readonly<Record<string, string>> {
   const byNode = new Map<string, Task[]>()
   for (const task of tasks) {
-    if (isRunning(task) && mustNotBeCut(task)) byNode.set(task.node, [...(byNode.get(task.node) ?? []), task])
+    if (isRunning(task) && isUninterruptible(task)) byNode.set(task.node, [...(byNode.get(task.node) ?? []), task])
   }
   return Object.fromEntries([...byNode].map(([node, running]) => [node, sentence(node, running)]))
 }
 
-export function mustNotBeCut({ type }: Task): boolean {
-  return Object.hasOwn(MUST_NOT_BE_CUT, type)
+export function isUninterruptible({ type }: Task): boolean {
+  return Object.hasOwn(UNINTERRUPTIBLE_TASKS, type)
 }
 
 function sentence(node: string, tasks: readonly Task[]): string {
-  const words = tasks.slice(0, 3).map(({ type, id }) => `${MUST_NOT_BE_CUT[type]}${id === '' ? '' : ` (${id})`}`)
+  const words = tasks.slice(0, 3).map(({ type, id }) => `${UNINTERRUPTIBLE_TASKS[type]}${id === '' ? '' : ` (${id})`}`)
   const more = tasks.length > 3 ? ` and ${tasks.length - 3} more` : ''
   return `${node} is running ${tasks.length > 1 ? 'tasks' : 'a task'} that must not be interrupted: ${more === '' ? list(words) : words.join(', ')}${more}.`
 }

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { DEFAULT_HOST } from '../../config/testing/defaults.ts'
-import type { Evidence, Proof, Says } from '../state/features/evidence.ts'
+import type { Evidence, ProbeOutcome, Proof } from '../state/features/evidence.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import { conclude } from './conclude.ts'
+import { classifyRound } from './conclude.ts'
 
 const at = { wallMs: 0, bootId: 'boot', monoMs: 0 }
 
@@ -24,7 +24,7 @@ const usual = host([
   { name: 'bmc', proves: 'none' },
 ])
 
-const said = (channel: string, says: Says, proves: Proof = 'none'): Evidence => {
+const said = (channel: string, says: ProbeOutcome, proves: Proof = 'none'): Evidence => {
   return { host: 'pve1', vantage: 'here', channel, round: 1, says, proves, sentAt: at, receivedAt: at, detail: '' }
 }
 
@@ -50,10 +50,10 @@ describe('conclude', () => {
     ['nobody was asked', 'unknown', []],
     ['an answer of a probe that is not configured proves no death', 'unknown', [said('other', 'silence')]],
   ])('a probe round with %s is classified as %s', (_what, conclusion, answers) =>
-    expect(conclude(usual, answers)).toBe(conclusion),
+    expect(classifyRound(usual, answers)).toBe(conclusion),
   )
 
   test('a host that is only pinged counts as up when its kernel replies', () => {
-    expect(conclude(host([{ name: 'icmp', proves: 'kernel' }]), [icmp])).toBe('up')
+    expect(classifyRound(host([{ name: 'icmp', proves: 'kernel' }]), [icmp])).toBe('up')
   })
 })

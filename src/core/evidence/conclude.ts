@@ -2,13 +2,13 @@ import type { Evidence } from '../state/features/evidence.ts'
 import type { HostPolicy } from '../state/policy.ts'
 
 /** The result of one probe round for one host, before the failure threshold is applied. */
-export type Conclusion = 'up' | 'kernel-only' | 'silent' | 'unknown'
+export type RoundResult = 'up' | 'kernel-only' | 'silent' | 'unknown'
 
 /**
  * Combines one round of probe results for a host. The result is `kernel-only` if the kernel replies but no working
  * userland probe does. It is `silent` only if every probe that could prove the host alive ran and worked.
  */
-export function conclude(host: HostPolicy, answers: readonly Evidence[]): Conclusion {
+export function classifyRound(host: HostPolicy, answers: readonly Evidence[]): RoundResult {
   let kernelLife = false
   let broken = false
   let noReply = false
@@ -25,12 +25,12 @@ export function conclude(host: HostPolicy, answers: readonly Evidence[]): Conclu
       if (probeProves(host, answer.channel) === 'userland') noUserlandReply = true
     }
   }
-  if (noReply && !broken && !allAsked(host, answers)) broken = true
+  if (noReply && !broken && !allProbesRan(host, answers)) broken = true
   if (kernelLife) return noUserlandReply && !broken ? 'kernel-only' : 'up'
   return noReply && !broken ? 'silent' : 'unknown'
 }
 
-function allAsked(host: HostPolicy, answers: readonly Evidence[]): boolean {
+function allProbesRan(host: HostPolicy, answers: readonly Evidence[]): boolean {
   return host.channels.every(({ name, proves }) => proves === 'none' || answers.some(({ channel }) => channel === name))
 }
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { ago, NOON } from '../../../test/faces/clock.ts'
-import { calm, hostNow, POLICY } from '../../../test/faces/situation.ts'
+import { healthySiteState, hostNow, POLICY } from '../../../test/faces/situation.ts'
 import { decide } from '../decide.ts'
 import { apply } from '../state/apply.ts'
-import { movedHosts } from './moved.ts'
+import { readdressedHosts } from './moved.ts'
 
 const moved = {
   ...POLICY,
@@ -14,14 +14,18 @@ describe('hosts that a reload readdresses', () => {
   it('movedHosts returns hosts with a changed address or changed probes, but not new hosts', () => {
     const [first, ...others] = POLICY.hosts
     const fewer = { ...POLICY, hosts: [{ ...(first as (typeof POLICY.hosts)[0]), channels: [] }, ...others] }
-    expect(movedHosts(POLICY, moved)).toEqual(['pve2'])
-    expect(movedHosts(POLICY, fewer)).toEqual(['pve1'])
-    expect(movedHosts({ ...POLICY, hosts: others }, POLICY)).toEqual([])
-    expect(movedHosts(POLICY, POLICY)).toEqual([])
+    expect(readdressedHosts(POLICY, moved)).toEqual(['pve2'])
+    expect(readdressedHosts(POLICY, fewer)).toEqual(['pve1'])
+    expect(readdressedHosts({ ...POLICY, hosts: others }, POLICY)).toEqual([])
+    expect(readdressedHosts(POLICY, POLICY)).toEqual([])
   })
 
   it('a readdressed host is not power-cycled because of failures at its old address', () => {
-    const dead = { ...calm(), policy: moved, hostsNow: { ...calm().hostsNow, pve2: hostNow('pve2', 'down', 3) } }
+    const dead = {
+      ...healthySiteState(),
+      policy: moved,
+      hostsNow: { ...healthySiteState().hostsNow, pve2: hostNow('pve2', 'down', 3) },
+    }
     const decision = decide(dead, { kind: 'configured', policy: moved, moved: ['pve2'] }, NOON)
     expect(decision.effects).toEqual([])
     const after = apply(dead, decision.changes)

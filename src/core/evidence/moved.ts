@@ -3,12 +3,12 @@ import type { HostPolicy, Policy } from '../state/policy.ts'
 /**
  * Returns the hosts whose address or probes changed between two configurations, which invalidates their probe results.
  */
-export function movedHosts(before: Policy, after: Policy): string[] {
+export function readdressedHosts(before: Policy, after: Policy): string[] {
   const known = new Map(before.hosts.map((host) => [host.name, host]))
-  return after.hosts.filter((host) => moved(known.get(host.name), host)).map(({ name }) => name)
+  return after.hosts.filter((host) => isReaddressed(known.get(host.name), host)).map(({ name }) => name)
 }
 
-function moved(before: HostPolicy | undefined, after: HostPolicy): boolean {
+function isReaddressed(before: HostPolicy | undefined, after: HostPolicy): boolean {
   if (before === undefined) return false
   const asked = ({ channels }: HostPolicy) => channels.map(({ name, proves }) => `${name}=${proves}`).join()
   return before.address !== after.address || asked(before) !== asked(after)

@@ -1,28 +1,28 @@
-import { count, list, spell } from '../phrase.ts'
+import { count, durationText, list } from '../phrase.ts'
 import { operationOn } from '../power/arbiter.ts'
 import { knownOffIn } from '../power/known-off.ts'
 import { offOnPurpose } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
-import type { AnswersByHost, Evidence, Verdict } from '../state/features/evidence.ts'
+import type { Evidence, EvidenceByHost, Verdict } from '../state/features/evidence.ts'
 import { feedsOf, roundOf } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { policyIndex } from '../state/policy-index.ts'
 import type { HostNow, State } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
-import { type Conclusion, conclude } from './conclude.ts'
+import { classifyRound, type RoundResult } from './conclude.ts'
 
 /** The time by which a view of the cluster may lag. */
 const VIEW_LAG_MS = 30_000
 const CONTRADICTED_MS = 900_000
 
 /** The prefix of a reference target's name in probe results. */
-export const REFERENCE = 'reference:'
+export const REFERENCE_PREFIX = 'reference:'
 
 /**
  * Discards all probe results if the process was stalled since its last tick. A stall shows as a gap in the monotonic
  * clock or, after a suspend, as a wall clock that advanced further than the monotonic one.
  */
-export function voidAfterGap(draft: Draft): void {
+export function discardEvidenceAfterStall(draft: Draft): void {
   const round = roundOf(draft.state)
   const limit = 2 * draft.state.policy.intervalMs
   const monoGap = draft.now.monoMs - round.lastTickAt.monoMs
@@ -30,9 +30,9 @@ export function voidAfterGap(draft: Draft): void {
   if (monoGap > limit || wallGap > limit) {
     draft.report(
       'watchdog-suspended',
-      `The watchdog was suspended for ${spell(Math.max(monoGap, wallGap))}. Earlier probe results are discarded, and the start-up grace period restarts.`,
+      `The watchdog was suspended for ${durationText(Math.max(monoGap, wallGap))}. Earlier probe results are discarded, and the start-up grace period restarts.`,
     )
-    for (const host of draft.state.policy.hosts) draft.put('hostsNow', host.name, blank(host.name, draft.now))
+    for (const host of draft.state.policy.hosts) draft.put('hostsNow', host.name, initialHostNow(host.name, draft.now))
     draft.putRound({
       lastTickAt: draft.now,
       graceFrom: draft.now,
@@ -48,7 +48,7 @@ export function voidAfterGap(draft: Draft): void {
 }
 
 /** Returns the probe results that are recent and were not sent before a stall of the process. */
-export function freshOf(draft: Draft, evidence: readonly Evidence[]): readonly Evidence[] {
+export function freshEvidence(draft: Draft, evidence: readonly Evidence[]): readonly Evidence[] {
   const { graceFrom } = roundOf(draft.state)
   const oldestMs = Math.max(graceFrom.monoMs, draft.now.monoMs - 2 * draft.state.policy.intervalMs)
   const isFresh = ({ sentAt }: Evidence) => sentAt.monoMs >= oldestMs && sentAt.bootId === draft.now.bootId
@@ -56,9 +56,9 @@ export function freshOf(draft: Draft, evidence: readonly Evidence[]): readonly E
 }
 
 /** Records one probe round: which hosts respond, and whether the watchdog's own network works. */
-export function observeRound(draft: Draft, number: number, byHost: AnswersByHost): void {
+export function observeRound(draft: Draft, number: number, byHost: EvidenceByHost): void {
   // Broken probes are reported first, so that the cause precedes its consequences.
-  observeBroken(draft, byHost)
+  observeBrokenProbes(draft, byHost)
   observeReferences(draft, number, byHost)
   for (const host of draft.state.policy.hosts) observeHost(draft, host, byHost.get(host.name) ?? [])
 }
@@ -67,20 +67,20 @@ export function observeRound(draft: Draft, number: number, byHost: AnswersByHost
  * Records probe results from outside the regular rounds. A reply counts at once, but failures are only counted in
  * rounds.
  */
-export function observeProbed(draft: Draft, byHost: AnswersByHost): void {
+export function observeProbed(draft: Draft, byHost: EvidenceByHost): void {
   for (const [name, answers] of byHost) {
     const host = policyIndex(draft.state.policy).host(name)
     if (host === undefined) continue
-    const before = nowOf(draft, name)
-    draft.put('hostsNow', name, { ...before, ...lifeOf(answers, before) })
+    const before = hostNowOf(draft, name)
+    draft.put('hostsNow', name, { ...before, ...lastReplyTimes(answers, before) })
   }
 }
 
-export function nowOf(draft: Draft, host: string): HostNow {
-  return draft.state.hostsNow[host] ?? blank(host, draft.now)
+export function hostNowOf(draft: Draft, host: string): HostNow {
+  return draft.state.hostsNow[host] ?? initialHostNow(host, draft.now)
 }
 
-function blank(host: string, now: At): HostNow {
+function initialHostNow(host: string, now: At): HostNow {
   return {
     host,
     latest: {},
@@ -94,22 +94,22 @@ function blank(host: string, now: At): HostNow {
 }
 
 function observeHost(draft: Draft, host: HostPolicy, answers: readonly Evidence[]): void {
-  const before = nowOf(draft, host.name)
-  const conclusion = conclude(host, answers)
+  const before = hostNowOf(draft, host.name)
+  const conclusion = classifyRound(host, answers)
   const failures = conclusion === 'silent' ? before.failures + 1 : 0
   const wedgedRounds = conclusion === 'kernel-only' ? before.wedgedRounds + 1 : 0
   const unknownRounds = conclusion === 'unknown' ? before.unknownRounds + 1 : 0
   const threshold = draft.state.policy.failureThreshold
-  const contradictedSince = contradicted(draft, host, failures >= threshold)
+  const contradictedSince = isSeenByPeersDespiteFailures(draft, host, failures >= threshold)
     ? (before.contradictedSince ?? draft.now)
     : undefined
   const seen = verdictOf(before.verdict, conclusion, failures >= threshold, wedgedRounds >= threshold)
-  const verdict = seen === 'down' && longContradicted(draft, contradictedSince) ? 'wedged' : seen
+  const verdict = seen === 'down' && isSeenByPeersForLong(draft, contradictedSince) ? 'wedged' : seen
   const latest: Record<string, Evidence> = {}
   for (const each of answers) latest[each.channel] = each
   const after: HostNow = {
     ...before,
-    ...lifeOf(answers, before),
+    ...lastReplyTimes(answers, before),
     latest,
     verdict,
     verdictSince: verdict === before.verdict ? before.verdictSince : draft.now,
@@ -124,7 +124,7 @@ function observeHost(draft: Draft, host: HostPolicy, answers: readonly Evidence[
 }
 
 /** Reports whether a host fails its probes although its peers have just seen it as a member. */
-function contradicted(draft: Draft, { name, cluster }: HostPolicy, noReply: boolean): boolean {
+function isSeenByPeersDespiteFailures(draft: Draft, { name, cluster }: HostPolicy, noReply: boolean): boolean {
   if (!noReply) return false
   const view = feedsOf(draft.state).peers[cluster]
   const isSeen = view?.words?.[name]?.seenBy.length ?? (view?.members.includes(name) === true ? 1 : 0)
@@ -133,11 +133,11 @@ function contradicted(draft: Draft, { name, cluster }: HostPolicy, noReply: bool
 }
 
 /** Corosync would have noticed a dead node after this long, so the kernel is alive regardless of the probe results. */
-function longContradicted(draft: Draft, since: At | undefined): boolean {
+function isSeenByPeersForLong(draft: Draft, since: At | undefined): boolean {
   return since !== undefined && elapsedMs(since, draft.now) >= CONTRADICTED_MS
 }
 
-function verdictOf(before: Verdict, conclusion: Conclusion, dead: boolean, wedged: boolean): Verdict {
+function verdictOf(before: Verdict, conclusion: RoundResult, dead: boolean, wedged: boolean): Verdict {
   if (conclusion === 'up') return 'up'
   if (conclusion === 'unknown') return 'unknown'
   if (conclusion === 'silent') return dead ? 'down' : before
@@ -148,7 +148,10 @@ function verdictOf(before: Verdict, conclusion: Conclusion, dead: boolean, wedge
  * Returns when the latest answered probe was sent. The send time is used because a delayed reply does not prove that
  * the host was alive later.
  */
-function lifeOf(answers: readonly Evidence[], before: HostNow): Pick<HostNow, 'lastLifeAt' | 'lastUserlandLifeAt'> {
+function lastReplyTimes(
+  answers: readonly Evidence[],
+  before: HostNow,
+): Pick<HostNow, 'lastLifeAt' | 'lastUserlandLifeAt'> {
   let { lastLifeAt, lastUserlandLifeAt } = before
   for (const { says, proves, sentAt } of answers) {
     if (says !== 'life' || proves === 'none') continue
@@ -183,7 +186,7 @@ function reportHost(
     )
   }
   if (after.verdict === before.verdict) return
-  const expected = after.verdict === 'down' ? expectedSilence(draft, host) : undefined
+  const expected = after.verdict === 'down' ? reasonForNoReply(draft, host) : undefined
   if (after.verdict === 'down' && expected !== undefined) {
     draft.report('host-down', `${host.name} is not responding: ${expected}.`, { ...about, severity: 'info' })
   } else if (after.verdict === 'down') {
@@ -204,7 +207,7 @@ function reportHost(
 }
 
 /** Returns the reason why a host is expected not to respond, if there is one. */
-function expectedSilence(draft: Draft, host: HostPolicy): string | undefined {
+function reasonForNoReply(draft: Draft, host: HostPolicy): string | undefined {
   if (offOnPurpose(draft.state, host)) return 'its outlet is off, as requested'
   if (operationOn(draft.state, host.name) !== undefined) return 'it is being switched'
   const grace = draft.state.hosts[host.name]?.bootGraceUntil
@@ -221,12 +224,13 @@ export function describe(answers: readonly Evidence[]): string {
  * and without data the result is unknown. If all hosts but one are known to be off, the default gateway serves as the
  * reference. It does not with more hosts, because the network between the gateway and those hosts may have failed.
  */
-function observeReferences(draft: Draft, number: number, byHost: AnswersByHost): void {
+function observeReferences(draft: Draft, number: number, byHost: EvidenceByHost): void {
   const round = roundOf(draft.state)
   const configured = draft.state.policy.references.some(({ standsIn }) => standsIn !== true)
-  const standsIn = !configured && mayBeOn(draft.state).length <= 1
+  const standsIn = !configured && hostsNotKnownOff(draft.state).length <= 1
   const asked: (readonly Evidence[])[] = []
-  for (const [name, answers] of byHost) if (standsIn || configured === name.startsWith(REFERENCE)) asked.push(answers)
+  for (const [name, answers] of byHost)
+    if (standsIn || configured === name.startsWith(REFERENCE_PREFIX)) asked.push(answers)
   const answered = asked.some((answers) => answers.some(({ says }) => says === 'life'))
   const couldAsk = asked.some((answers) => answers.some(({ says }) => says !== 'probe-broken'))
   const referencesAnswer = asked.length === 0 || (!configured && asked.length === 1 && !answered) ? undefined : answered
@@ -242,12 +246,12 @@ function observeReferences(draft: Draft, number: number, byHost: AnswersByHost):
     )
   } else if (round.isolatedSince !== undefined && referencesAnswer === true) {
     const ms = elapsedMs(round.isolatedSince, draft.now)
-    draft.report('self-isolated-over', `Reference targets answer again, after ${spell(ms)}.`)
+    draft.report('self-isolated-over', `Reference targets answer again, after ${durationText(ms)}.`)
   }
   draft.put('roundNow', 'now', { ...round, round: number, at: draft.now, referencesAnswer, isolatedSince })
 }
 
-function mayBeOn(state: State): readonly HostPolicy[] {
+function hostsNotKnownOff(state: State): readonly HostPolicy[] {
   const isKnownOff = knownOffIn(state)
   return state.policy.hosts.filter((host) => !isKnownOff(host))
 }
@@ -256,12 +260,12 @@ function mayBeOn(state: State): readonly HostPolicy[] {
  * Reports each broken probe type once, however many hosts it affects. A host name that does not resolve is not a fault
  * of the probe.
  */
-function observeBroken(draft: Draft, byHost: AnswersByHost): void {
+function observeBrokenProbes(draft: Draft, byHost: EvidenceByHost): void {
   const before = roundOf(draft.state).brokenChannels
   const broken = new Map<string, string>()
   for (const [host, answers] of byHost) {
     for (const { says, channel, detail, noSuchName } of answers) {
-      if (says !== 'probe-broken' || (noSuchName === true && !host.startsWith(REFERENCE))) continue
+      if (says !== 'probe-broken' || (noSuchName === true && !host.startsWith(REFERENCE_PREFIX))) continue
       if (!broken.has(channel)) broken.set(channel, detail)
     }
   }

@@ -1,13 +1,13 @@
 import { whyUnmatched } from '../cluster/matching.ts'
-import { list, spell } from '../phrase.ts'
+import { durationText, list } from '../phrase.ts'
 import { knownOffIn } from '../power/known-off.ts'
 import type { Purpose } from '../state/features/power.ts'
 import { feedsOf, metaOf } from '../state/initial.ts'
 import { NO_NODE } from '../state/policy.ts'
 import { policyIndex } from '../state/policy-index.ts'
-import type { Elsewhere, PeersView } from '../state/types.ts'
+import type { PeersView, UnseenVotes } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
-import { type Guard, RECOVERY, type Situation } from './guard.ts'
+import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 
 /** The maximum age of a usable view of the cluster. */
 export const VIEW_FRESH_MS = 60_000
@@ -16,73 +16,77 @@ export const VIEW_FRESH_MS = 60_000
  * The purposes whose power cuts can disturb a running cluster. The power failure plan is excluded: it only switches
  * hosts that are verified off, and the cluster is degraded precisely because they are down.
  */
-const OF_LIVING: readonly Purpose[] = ['recovery', 'update']
+const DISRUPTIVE_PURPOSES: readonly Purpose[] = ['recovery', 'update']
 
 /** Guards based on what the cluster's members report. They do not apply if Proxmox is not configured. */
 export const clusterGuards: readonly Guard[] = [
   { code: 'peers-unknown', purposes: ['recovery', 'update'], check: peersUnknown },
   // The power failure plan needs no view of the cluster, but `peers-see-it` could never protect an unmatched host.
   { code: 'peers-unknown', purposes: ['ups'], check: ({ state, host }) => whyUnmatched(state, host.name) },
-  { code: 'peers-see-it', purposes: ['recovery', 'update', 'ups'], check: whenHeard(peersSeeIt) },
-  { code: 'split-brain-risk', purposes: OF_LIVING, check: whenHeard((view) => view.viewsDisagree) },
+  { code: 'peers-see-it', purposes: ['recovery', 'update', 'ups'], check: withPeerView(peersSeeIt) },
+  { code: 'split-brain-risk', purposes: DISRUPTIVE_PURPOSES, check: withPeerView((view) => view.viewsDisagree) },
   {
     code: 'ha-transition',
-    purposes: OF_LIVING,
-    check: whenQuorate((view, { host }) =>
+    purposes: DISRUPTIVE_PURPOSES,
+    check: withQuorateView((view, { host }) =>
       view.haBusy !== undefined && !view.fencedNodes.includes(host.name) ? view.haBusy : undefined,
     ),
   },
   {
     code: 'quorum-cost',
-    purposes: OF_LIVING,
-    check: whenQuorate((view, { host }) =>
+    purposes: DISRUPTIVE_PURPOSES,
+    check: withQuorateView((view, { host }) =>
       // A node that no peer sees already contributes no vote, so cutting its power cannot cost quorum.
       view.costsQuorum.includes(host.name) && view.words?.[host.name]?.seenBy.length !== 0
         ? `${host.name} may still vote, and without it the rest would lose quorum.`
         : undefined,
     ),
   },
-  { code: 'storage-hold', purposes: RECOVERY, check: whenQuorate(storageHold) },
-  { code: 'task-running', purposes: OF_LIVING, check: whenKnown((view, { host }) => view.tasks[host.name]) },
+  { code: 'storage-hold', purposes: RECOVERY_ONLY, check: withQuorateView(storageHold) },
+  {
+    code: 'task-running',
+    purposes: DISRUPTIVE_PURPOSES,
+    check: withAnyView((view, { host }) => view.tasks[host.name]),
+  },
   {
     code: 'rebooting',
-    purposes: RECOVERY,
-    check: whenKnown((view, { host, now }) => {
+    purposes: RECOVERY_ONLY,
+    check: withAnyView((view, { host, now }) => {
       const stop = view.cleanStops[host.name]
       if (stop?.kind !== 'rebooting') return undefined
       const leftMs = host.bootGraceMs - elapsedMs(stop.at, now)
-      return leftMs > 0 ? `${host.name} is rebooting, and has another ${spell(leftMs)} to come back.` : undefined
+      return leftMs > 0 ? `${host.name} is rebooting, and has another ${durationText(leftMs)} to come back.` : undefined
     }),
   },
   {
     code: 'shut-down',
-    purposes: RECOVERY,
-    check: whenKnown((view, { host }) =>
+    purposes: RECOVERY_ONLY,
+    check: withAnyView((view, { host }) =>
       view.cleanStops[host.name]?.kind === 'shut-down' ? `${host.name} was shut down cleanly.` : undefined,
     ),
   },
   {
     code: 'maintenance',
-    purposes: RECOVERY,
-    check: whenKnown((view, { host }) =>
+    purposes: RECOVERY_ONLY,
+    check: withAnyView((view, { host }) =>
       view.inMaintenance.includes(host.name) ? `${host.name} is in maintenance mode in Proxmox.` : undefined,
     ),
   },
 ]
 
-type Ask = (view: PeersView, situation: Situation) => string | undefined
+type ViewCheck = (view: PeersView, situation: GuardContext) => string | undefined
 
 /**
  * The source of information about a host in its cluster. `alone` means that it is the only node, so only its own
  * reports exist. `unheard` means that it has peers, but their view is missing or unreliable.
  */
-type Hearing =
+type PeerViewSource =
   | { readonly from: 'nobody' }
   | { readonly from: 'alone'; readonly view: PeersView | undefined }
   | { readonly from: 'unheard'; readonly sentence: string }
   | { readonly from: 'peers'; readonly view: PeersView; readonly quorate: boolean }
 
-function hear(situation: Situation): Hearing {
+function findPeerView(situation: GuardContext): PeerViewSource {
   const { state, host, now } = situation
   if (host.node === NO_NODE) return { from: 'nobody' }
   const unmatched = whyUnmatched(state, host.name)
@@ -91,7 +95,7 @@ function hear(situation: Situation): Hearing {
   const view = peers[host.cluster]
   if (view === undefined) {
     if (!peersConfigured.includes(host.cluster)) return { from: 'nobody' }
-    if (isAlone(situation)) return { from: 'alone', view }
+    if (isSingleNode(situation)) return { from: 'alone', view }
     return { from: 'unheard', sentence: 'Proxmox is configured, but no node has reported its view yet.' }
   }
   // A machine that is not a node of the cluster has no peers.
@@ -104,7 +108,7 @@ function hear(situation: Situation): Hearing {
     return { from: 'unheard', sentence: 'No quorate node reports what the peers see.' }
   }
   if (ageMs > VIEW_FRESH_MS)
-    return { from: 'unheard', sentence: `The last view of the cluster is ${spell(ageMs)} old.` }
+    return { from: 'unheard', sentence: `The last view of the cluster is ${durationText(ageMs)} old.` }
   const rivals = word.elsewhere === undefined ? undefined : quorumElsewhere(situation, word.elsewhere)
   if (rivals === undefined) return { from: 'peers', view, quorate: word.quorate }
   const sentence = `No quorate node reports what the peers see: those that answer may be cut off from ${rivals}, which could have quorum without them.`
@@ -115,14 +119,14 @@ function hear(situation: Situation): Hearing {
  * Reports whether the host is a single node: no other node was ever reported, even before a restart, and none is
  * configured.
  */
-function isAlone({ state, host: { cluster } }: Situation): boolean {
+function isSingleNode({ state, host: { cluster } }: GuardContext): boolean {
   const size = metaOf(state).clusterSizes?.[cluster]
   if (size !== undefined) return size === 1
   return policyIndex(state.policy).clusters.get(cluster)?.length === 1 && feedsOf(state).peersAsked?.[cluster] === 1
 }
 
 /** Lists the unseen nodes that could form a quorum of their own. Returns undefined if they lack the votes. */
-function quorumElsewhere({ state, host }: Situation, elsewhere: Elsewhere): string | undefined {
+function quorumElsewhere({ state, host }: GuardContext, elsewhere: UnseenVotes): string | undefined {
   const { neededVotes, hosts, awayBefore, others } = elsewhere
   const isKnownOff = knownOffIn(state)
   const isOff = (name: string) => {
@@ -135,12 +139,12 @@ function quorumElsewhere({ state, host }: Situation, elsewhere: Elsewhere): stri
   return votes < neededVotes ? undefined : list(voters.map(([name]) => name))
 }
 
-function peersUnknown(situation: Situation): string | undefined {
-  const hearing = hear(situation)
+function peersUnknown(situation: GuardContext): string | undefined {
+  const hearing = findPeerView(situation)
   return hearing.from === 'unheard' ? hearing.sentence : undefined
 }
 
-function peersSeeIt({ words, members }: PeersView, { host }: Situation): string | undefined {
+function peersSeeIt({ words, members }: PeersView, { host }: GuardContext): string | undefined {
   const seen = words?.[host.name]?.seenBy.length ?? (members.includes(host.name) ? 1 : 0)
   return seen > 0 ? `The other nodes still see ${host.name} as a member.` : undefined
 }
@@ -149,7 +153,10 @@ function peersSeeIt({ words, members }: PeersView, { host }: Situation): string 
  * A host may hang because a storage is down, which blocks its recovery. But a storage that failed only after the host
  * stopped responding is probably served by that host, and returns only when the host does.
  */
-function storageHold({ storageTrouble, storageTroubleSince }: PeersView, { hostNow }: Situation): string | undefined {
+function storageHold(
+  { storageTrouble, storageTroubleSince }: PeersView,
+  { hostNow }: GuardContext,
+): string | undefined {
   const life = hostNow?.lastLifeAt
   const wentWithIt =
     hostNow?.verdict === 'down' &&
@@ -160,9 +167,9 @@ function storageHold({ storageTrouble, storageTroubleSince }: PeersView, { hostN
 }
 
 /** Runs the check only if a view from the peers is available. `peers-unknown` covers the other case. */
-function whenHeard(ask: Ask): Guard['check'] {
+function withPeerView(ask: ViewCheck): Guard['check'] {
   return (situation) => {
-    const hearing = hear(situation)
+    const hearing = findPeerView(situation)
     return hearing.from === 'peers' ? ask(hearing.view, situation) : undefined
   }
 }
@@ -170,17 +177,17 @@ function whenHeard(ask: Ask): Guard['check'] {
 /**
  * Runs the check only if the peers have quorum. Without quorum, HA moves nothing and losing another node costs nothing.
  */
-function whenQuorate(ask: Ask): Guard['check'] {
+function withQuorateView(ask: ViewCheck): Guard['check'] {
   return (situation) => {
-    const hearing = hear(situation)
+    const hearing = findPeerView(situation)
     return hearing.from === 'peers' && hearing.quorate ? ask(hearing.view, situation) : undefined
   }
 }
 
 /** Runs a check on what the host reported before it stopped responding. This also applies to a single node. */
-function whenKnown(ask: Ask): Guard['check'] {
+function withAnyView(ask: ViewCheck): Guard['check'] {
   return (situation) => {
-    const hearing = hear(situation)
+    const hearing = findPeerView(situation)
     if (hearing.from !== 'peers' && hearing.from !== 'alone') return undefined
     return hearing.view === undefined ? undefined : ask(hearing.view, situation)
   }

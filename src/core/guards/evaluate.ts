@@ -6,16 +6,16 @@ import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
 import { clusterGuards } from './cluster.ts'
-import type { Guard, Situation, UnresponsiveHosts } from './guard.ts'
+import type { Guard, GuardContext, UnresponsiveHosts } from './guard.ts'
 import { instanceGuards } from './instances.ts'
-import { lifeGuards } from './life.ts'
+import { livenessGuards } from './life.ts'
 import { orderGuards } from './orders.ts'
 import { powerGuards } from './power.ts'
 import { stormGuards, unresponsiveHosts } from './storm.ts'
 
 /** All guards of a single instance, in the order in which they are reported. */
 export const ALL_GUARDS: readonly Guard[] = [
-  ...lifeGuards,
+  ...livenessGuards,
   ...stormGuards,
   ...clusterGuards,
   ...powerGuards,
@@ -25,12 +25,12 @@ export const ALL_GUARDS: readonly Guard[] = [
 const PAIR_GUARDS = [...instanceGuards, ...ALL_GUARDS]
 const PAIR_CODES = Object.keys(GUARDS) as GuardCode[]
 /** The codes that apply to a single instance. */
-export const CODES = PAIR_CODES.filter(
+export const SINGLE_INSTANCE_CODES = PAIR_CODES.filter(
   (code) => code !== 'not-leader' && !instanceGuards.some((guard) => guard.code === code),
 )
 
 /** The row of each purpose in the table of holds. */
-const ROWS: Readonly<Record<Purpose, SwitchPurpose>> = {
+const HOLD_ROW_BY_PURPOSE: Readonly<Record<Purpose, SwitchPurpose>> = {
   operator: 'switch-operator',
   maintenance: 'switch-operator',
   ups: 'switch-ups',
@@ -50,22 +50,22 @@ export function refusalsFor(
   self?: PowerOperation,
   unresponsive = unresponsiveHosts(state),
 ): Hold<GuardCode>[] {
-  const found = holdsIn(situationOf(state, host, purpose, now, self, unresponsive))
+  const found = holdsIn(guardContextOf(state, host, purpose, now, self, unresponsive))
   return found.filter((hold, index) => found.findIndex(({ code }) => code === hold.code) === index)
 }
 
-function holdsIn(situation: Situation, skipped?: GuardCode): Hold<GuardCode>[] {
+function holdsIn(situation: GuardContext, skipped?: GuardCode): Hold<GuardCode>[] {
   const { state, host, purpose, now } = situation
   const holds: Hold<GuardCode>[] = []
   for (const { code, purposes, check } of guardsIn(state)) {
     const sentence = code !== skipped && purposes.includes(purpose) ? check(situation) : undefined
     if (sentence !== undefined) holds.push({ code, sentence })
   }
-  return holds.concat(holdsOn(state, ROWS[purpose], { host: host.name }, now))
+  return holds.concat(holdsOn(state, HOLD_ROW_BY_PURPOSE[purpose], { host: host.name }, now))
 }
 
 /** Returns the result of every guard, including those that pass, for `explain`. */
-export function wordOfEveryGuard(
+export function evaluateAllGuards(
   state: State,
   host: HostPolicy,
   purpose: Purpose,
@@ -76,21 +76,21 @@ export function wordOfEveryGuard(
   const refused = new Map(
     refusalsFor(state, host, purpose, now, self, unresponsive).map(({ code, sentence }) => [code, sentence]),
   )
-  return (isPaired(state) ? PAIR_CODES : CODES).map((code) => ({
+  return (isPaired(state) ? PAIR_CODES : SINGLE_INSTANCE_CODES).map((code) => ({
     code,
     holds: refused.has(code),
     sentence: refused.get(code) ?? GUARDS[code],
   }))
 }
 
-function situationOf(
+function guardContextOf(
   state: State,
   host: HostPolicy,
   purpose: Purpose,
   now: At,
   self: PowerOperation | undefined,
   unresponsive: UnresponsiveHosts,
-): Situation {
+): GuardContext {
   return {
     state,
     now,
@@ -99,11 +99,12 @@ function situationOf(
     record: recordOf(state, host.name),
     purpose,
     unresponsive,
-    isHeldAnyway: (other) => isHeldAnyway(situationOf(state, other, purpose, now, undefined, unresponsive)),
+    isHeldAnyway: (other) =>
+      isBlockedApartFromStorm(guardContextOf(state, other, purpose, now, undefined, unresponsive)),
     self,
   }
 }
 
-function isHeldAnyway(situation: Situation): boolean {
+function isBlockedApartFromStorm(situation: GuardContext): boolean {
   return holdsIn(situation, 'storm').some(({ code }) => code !== 'dry-run')
 }

@@ -5,7 +5,7 @@ import type { HostNow, HostRecord, State } from '../state/types.ts'
 import type { At } from '../time.ts'
 
 /** The input of a guard: one host, the whole state and the current time. */
-export type Situation = {
+export type GuardContext = {
   readonly state: State
   readonly now: At
   readonly host: HostPolicy
@@ -26,10 +26,10 @@ export type Situation = {
 export type Guard = {
   readonly code: GuardCode
   readonly purposes: readonly Purpose[]
-  check(situation: Situation): string | undefined
+  check(situation: GuardContext): string | undefined
 }
-export const RECOVERY: readonly Purpose[] = ['recovery']
-export const EVERYONE: readonly Purpose[] = ['operator', 'ups', 'maintenance', 'update', 'recovery']
+export const RECOVERY_ONLY: readonly Purpose[] = ['recovery']
+export const ALL_PURPOSES: readonly Purpose[] = ['operator', 'ups', 'maintenance', 'update', 'recovery']
 
 /** Returns the unresponsive hosts of a cluster. The result is cached, because the guards of every dead host need it. */
 export type UnresponsiveHosts = (cluster: string) => Unresponsive

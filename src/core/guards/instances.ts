@@ -1,20 +1,20 @@
-import { count, list, spell } from '../phrase.ts'
-import type { PairNow, Sighting } from '../state/features/pair.ts'
-import { AUTOMATIC, outletKey } from '../state/features/power.ts'
+import { count, durationText, list } from '../phrase.ts'
+import type { PairNow, SharedVerdict } from '../state/features/pair.ts'
+import { AUTOMATIC_PURPOSES, outletKey } from '../state/features/power.ts'
 import { metaOf, roundOf } from '../state/initial.ts'
 import { allOutlets } from '../state/policy-index.ts'
 import { elapsedMs, reached } from '../time.ts'
-import type { Guard, Situation } from './guard.ts'
-import { EVERYONE } from './guard.ts'
+import type { Guard, GuardContext } from './guard.ts'
+import { ALL_PURPOSES } from './guard.ts'
 
 /** Guards that depend on the other instances. They apply only if `pair` is configured. */
 export const instanceGuards: readonly Guard[] = [
-  { code: 'former-leader', purposes: EVERYONE, check: formerLeader },
-  { code: 'seen-elsewhere', purposes: AUTOMATIC, check: seenElsewhere },
-  { code: 'alone', purposes: ['recovery', 'update'], check: alone },
+  { code: 'former-leader', purposes: ALL_PURPOSES, check: formerLeader },
+  { code: 'seen-elsewhere', purposes: AUTOMATIC_PURPOSES, check: seenElsewhere },
+  { code: 'alone', purposes: ['recovery', 'update'], check: tooFewWitnesses },
 ]
 
-function formerLeader({ state, host, self, now }: Situation): string | undefined {
+function formerLeader({ state, host, self, now }: GuardContext): string | undefined {
   const { inheritedDebts = {} } = metaOf(state)
   for (const key of allOutlets(host).map(outletKey)) {
     const debt = inheritedDebts[key]
@@ -24,13 +24,13 @@ function formerLeader({ state, host, self, now }: Situation): string | undefined
       return `The former leader may already have cycled outlet ${key}: its OFF is not repeated.`
     }
     if (reached(debt.until, now)) continue
-    return `The former leader may still turn outlet ${key} on; no OFF begins there for ${spell(elapsedMs(now, debt.until))}.`
+    return `The former leader may still turn outlet ${key} on; no OFF begins there for ${durationText(elapsedMs(now, debt.until))}.`
   }
   return undefined
 }
 
-function seenElsewhere({ state, host, purpose }: Situation): string | undefined {
-  const lives = (seen: Sighting | undefined) => {
+function seenElsewhere({ state, host, purpose }: GuardContext): string | undefined {
+  const lives = (seen: SharedVerdict | undefined) => {
     // The power failure plan has just shut the host down itself, and verdicts lag by some rounds.
     if (purpose === 'ups') return seen?.answerMs !== undefined
     // The kernel of a host that hangs during a reboot may still reply.
@@ -44,18 +44,18 @@ function seenElsewhere({ state, host, purpose }: Situation): string | undefined 
 }
 
 /** Returns the number of other instances that have a fresh verdict on a host. */
-export function witnessesOf({ vantages }: PairNow, host: string): number {
+export function countWitnesses({ vantages }: PairNow, host: string): number {
   return Object.values(vantages).filter((hosts) => hosts[host] !== undefined).length
 }
 
-function alone({ state, host, now }: Situation): string | undefined {
+function tooFewWitnesses({ state, host, now }: GuardContext): string | undefined {
   const { pair } = roundOf(state)
   if (pair === undefined) return undefined
   const { witnesses, aloneForMs, whenAlone } = pair.policy
-  const asked = witnessesOf(pair, host.name)
+  const asked = countWitnesses(pair, host.name)
   if (asked >= witnesses) return undefined
   const lacking = `${count(witnesses, 'other instance')} must probe ${host.name}, and ${asked === 0 ? 'none' : `only ${asked}`} can`
   if (whenAlone === 'hold') return `${lacking}.`
   const leftMs = aloneForMs - elapsedMs(pair.aloneSince?.[host.name] ?? now, now)
-  return leftMs > 0 ? `${lacking}; the leader decides alone in ${spell(leftMs)}.` : undefined
+  return leftMs > 0 ? `${lacking}; the leader decides alone in ${durationText(leftMs)}.` : undefined
 }

@@ -1,44 +1,44 @@
-import { list, spell } from '../phrase.ts'
+import { durationText, list } from '../phrase.ts'
 import { powerReturns } from '../queries/power-returns.ts'
 import { roundOf } from '../state/initial.ts'
 import { sinceMs, sinceStartMs } from '../state/since.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
-import { type Guard, RECOVERY, type Situation } from './guard.ts'
+import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 
 /** Guards based on the host's probe results and on the state of the watchdog's own network. */
-export const lifeGuards: readonly Guard[] = [
+export const livenessGuards: readonly Guard[] = [
   { code: 'host-alive', purposes: ['recovery', 'ups'], check: hostAlive },
   { code: 'evidence-missing', purposes: ['recovery', 'update'], check: evidenceMissing },
-  { code: 'wedged', purposes: RECOVERY, check: wedged },
+  { code: 'wedged', purposes: RECOVERY_ONLY, check: wedged },
   { code: 'self-isolated', purposes: ['recovery', 'update'], check: selfIsolated },
   { code: 'startup-grace', purposes: ['recovery', 'update'], check: startupGrace },
-  { code: 'boot-grace', purposes: RECOVERY, check: bootGrace },
-  { code: 'boot-grace', purposes: RECOVERY, check: bootsAfterBlackout },
-  { code: 'network-rescue', purposes: RECOVERY, check: networkRescue },
+  { code: 'boot-grace', purposes: RECOVERY_ONLY, check: bootGrace },
+  { code: 'boot-grace', purposes: RECOVERY_ONLY, check: bootsAfterBlackout },
+  { code: 'network-rescue', purposes: RECOVERY_ONLY, check: networkRescue },
 ]
 
-function hostAlive({ state, now, host, hostNow }: Situation): string | undefined {
-  const life = lastLifeOf(host, hostNow)
+function hostAlive({ state, now, host, hostNow }: GuardContext): string | undefined {
+  const life = lastReplyOf(host, hostNow)
   if (life === undefined) return undefined
   const { intervalMs, failureThreshold } = state.policy
   const ms = elapsedMs(life, now)
   if (ms > (failureThreshold - 0.5) * intervalMs) return undefined
-  return `${host.name} answered ${spell(ms)} ago.`
+  return `${host.name} answered ${durationText(ms)} ago.`
 }
 
-function lastLifeOf(host: Situation['host'], hostNow: Situation['hostNow']): At | undefined {
+function lastReplyOf(host: GuardContext['host'], hostNow: GuardContext['hostNow']): At | undefined {
   const lastLife = host.onWedged === 'cycle' ? hostNow?.lastUserlandLifeAt : hostNow?.lastLifeAt
   return hasUserland(host) ? lastLife : hostNow?.lastLifeAt
 }
 
-function hasUserland(host: Situation['host']): boolean {
+function hasUserland(host: GuardContext['host']): boolean {
   return host.channels.some(({ proves }) => proves === 'userland')
 }
 
 /**
  * Blocks unless every probe that could prove the host alive has a fresh result, and the failure threshold is reached.
  */
-function evidenceMissing({ state, now, host, hostNow }: Situation): string | undefined {
+function evidenceMissing({ state, now, host, hostNow }: GuardContext): string | undefined {
   const { intervalMs, failureThreshold } = state.policy
   for (const { name, proves } of host.channels) {
     if (proves === 'none') continue
@@ -52,12 +52,12 @@ function evidenceMissing({ state, now, host, hostNow }: Situation): string | und
   return `${host.name} has not missed enough probe rounds in a row to count as down (${rounds} of ${failureThreshold}).`
 }
 
-function wedged({ host, hostNow }: Situation): string | undefined {
+function wedged({ host, hostNow }: GuardContext): string | undefined {
   if (hostNow?.verdict !== 'wedged' || host.onWedged === 'cycle') return undefined
   return `${host.name} is wedged: its kernel still answers. Set onWedged: cycle to have such a host power-cycled.`
 }
 
-function selfIsolated({ state }: Situation): string | undefined {
+function selfIsolated({ state }: GuardContext): string | undefined {
   const { referencesAnswer, isolatedSince, brokenChannels } = roundOf(state)
   if (referencesAnswer === true) return undefined
   if (referencesAnswer === false && isolatedSince === undefined && brokenChannels.length > 0) {
@@ -68,15 +68,15 @@ function selfIsolated({ state }: Situation): string | undefined {
   return 'There is no reference target to distinguish a dead host from a problem in the watchdog’s own network. Configure one.'
 }
 
-function startupGrace({ state, now }: Situation): string | undefined {
+function startupGrace({ state, now }: GuardContext): string | undefined {
   const { graceFrom, marksUnread } = roundOf(state)
   if (marksUnread === true) return 'The watchdog is still reading which outlets it turned off before it restarted.'
   const leftMs = state.policy.startupGraceMs - elapsedMs(graceFrom, now)
   if (leftMs <= 0) return undefined
-  return `The watchdog has only just started or resumed, and waits another ${spell(leftMs)} before it acts.`
+  return `The watchdog has only just started or resumed, and waits another ${durationText(leftMs)} before it acts.`
 }
 
-function bootGrace({ state, now, host, record }: Situation): string | undefined {
+function bootGrace({ state, now, host, record }: GuardContext): string | undefined {
   const until = record.bootGraceUntil
   if (until === undefined) return undefined
   if (reached(until, now)) return undefined
@@ -84,16 +84,16 @@ function bootGrace({ state, now, host, record }: Situation): string | undefined 
   // this process.
   const leftMs = until.bootId === now.bootId ? elapsedMs(now, until) : host.bootGraceMs - sinceStartMs(state, now)
   if (leftMs <= 0) return undefined
-  return `${host.name} was switched on a short while ago, and has another ${spell(leftMs)} to boot.`
+  return `${host.name} was switched on a short while ago, and has another ${durationText(leftMs)} to boot.`
 }
 
 /** A host that has not responded since its power may have returned gets the same time to boot as after an ON. */
-function bootsAfterBlackout({ state, now, host, hostNow }: Situation): string | undefined {
-  const life = lastLifeOf(host, hostNow)
+function bootsAfterBlackout({ state, now, host, hostNow }: GuardContext): string | undefined {
+  const life = lastReplyOf(host, hostNow)
   for (const { at, what } of powerReturns(state, host)) {
     const agoMs = sinceMs(state, at, now)
     if (agoMs >= host.bootGraceMs || (life !== undefined && elapsedMs(life, now) < agoMs)) continue
-    return `${host.name} may be booting after a blackout, because ${what} ${spell(agoMs)} ago. It has another ${spell(host.bootGraceMs - agoMs)} to boot.`
+    return `${host.name} may be booting after a blackout, because ${what} ${durationText(agoMs)} ago. It has another ${durationText(host.bootGraceMs - agoMs)} to boot.`
   }
   return undefined
 }
@@ -102,9 +102,9 @@ function bootsAfterBlackout({ state, now, host, hostNow }: Situation): string | 
  * Gives the node's network rescue time to restore its address. This does not apply to a wedged host, which still has
  * its address, or during the host's own power cycle.
  */
-function networkRescue({ now, host, hostNow, self }: Situation): string | undefined {
+function networkRescue({ now, host, hostNow, self }: GuardContext): string | undefined {
   if (host.rescueWaitMs === undefined || hostNow?.verdict !== 'down' || self !== undefined) return undefined
   const leftMs = host.rescueWaitMs - elapsedMs(hostNow.verdictSince, now)
   if (leftMs <= 0) return undefined
-  return `${host.name} may only have lost its address; its own network rescue has ${spell(leftMs)} left to restore it.`
+  return `${host.name} may only have lost its address; its own network rescue has ${durationText(leftMs)} left to restore it.`
 }

@@ -1,6 +1,6 @@
-import { spell } from '../phrase.ts'
+import { durationText } from '../phrase.ts'
 import { sinceMs } from '../state/since.ts'
-import type { Guard, Situation } from './guard.ts'
+import type { Guard, GuardContext } from './guard.ts'
 
 /** The time for which an operator's request to cut power stays valid. */
 const ORDER_FRESH_MS = 120_000
@@ -11,10 +11,10 @@ export const orderGuards: readonly Guard[] = [{ code: 'order-stale', purposes: [
 /**
  * Blocks old requests, because the situation may have changed while a device was unreachable or the watchdog was down.
  */
-function orderStale({ state, self, now }: Situation): string | undefined {
+function orderStale({ state, self, now }: GuardContext): string | undefined {
   if (self === undefined) return undefined
   const madeAt = state.claims[self.claim.id]?.madeAt ?? self.createdAt
   const ms = sinceMs(state, madeAt, now)
   if (ms <= ORDER_FRESH_MS) return undefined
-  return `It was requested ${spell(ms)} ago and could not be carried out in time. Repeat the request if you still want it.`
+  return `It was requested ${durationText(ms)} ago and could not be carried out in time. Repeat the request if you still want it.`
 }

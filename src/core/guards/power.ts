@@ -1,19 +1,19 @@
-import { count, spell } from '../phrase.ts'
-import { answeringLevels, doubtOfLevel } from '../power/level.ts'
-import type { OutletDoubt } from '../power/outlet-doubts.ts'
+import { count, durationText } from '../phrase.ts'
+import { conflictOfLevel, reachableLevels } from '../power/level.ts'
+import type { OutletConflict } from '../power/outlet-doubts.ts'
 import { turnedOffBy } from '../power/outlet-faults.ts'
 import { outletOf } from '../power/outlets.ts'
 import { requestsOn } from '../power/requests.ts'
 import { liveOutage } from '../queries/supply.ts'
-import { AUTOMATIC, OPERATION_NAMES, outletKey, type PowerOperation } from '../state/features/power.ts'
+import { AUTOMATIC_PURPOSES, OPERATION_NAMES, outletKey, type PowerOperation } from '../state/features/power.ts'
 import { feedsOf, metaOf } from '../state/initial.ts'
 import { allOutlets, policyIndex } from '../state/policy-index.ts'
 import { operationsIn } from '../state/rows.ts'
 import { sinceMs } from '../state/since.ts'
 import type { HostRecord, State } from '../state/types.ts'
 import type { At } from '../time.ts'
-import type { Guard, Situation } from './guard.ts'
-import { EVERYONE, RECOVERY } from './guard.ts'
+import type { Guard, GuardContext } from './guard.ts'
+import { ALL_PURPOSES, RECOVERY_ONLY } from './guard.ts'
 
 /** A power operation that cannot turn its outlets on for this long no longer keeps hosts on other devices waiting. */
 export const STUCK_AFTER_MS = 900_000
@@ -21,27 +21,31 @@ const DAY_MS = 86_400_000
 
 /** Guards on outlets, power devices, cycle limits and running power operations. */
 export const powerGuards: readonly Guard[] = [
-  { code: 'unmapped', purposes: EVERYONE, check: unmapped },
-  { code: 'protected-outlet', purposes: EVERYONE, check: protectedOutlet },
-  { code: 'runs-here', purposes: EVERYONE, check: runsHere },
-  { code: 'outlet-missing', purposes: EVERYONE, check: (situation) => doubted(situation, 'outlet-missing') },
-  { code: 'identity-mismatch', purposes: EVERYONE, check: identityMismatch },
-  { code: 'power-device-unreachable', purposes: EVERYONE, check: unreachable },
-  { code: 'cycle-in-flight', purposes: EVERYONE, check: cycleInFlight },
-  { code: 'mapping-suspect', purposes: AUTOMATIC, check: mappingSuspect },
+  { code: 'unmapped', purposes: ALL_PURPOSES, check: unmapped },
+  { code: 'protected-outlet', purposes: ALL_PURPOSES, check: protectedOutlet },
+  { code: 'runs-here', purposes: ALL_PURPOSES, check: runsHere },
+  {
+    code: 'outlet-missing',
+    purposes: ALL_PURPOSES,
+    check: (situation) => outletConflictMessage(situation, 'outlet-missing'),
+  },
+  { code: 'identity-mismatch', purposes: ALL_PURPOSES, check: identityMismatch },
+  { code: 'power-device-unreachable', purposes: ALL_PURPOSES, check: unreachable },
+  { code: 'cycle-in-flight', purposes: ALL_PURPOSES, check: cycleInFlight },
+  { code: 'mapping-suspect', purposes: AUTOMATIC_PURPOSES, check: mappingSuspect },
   {
     code: 'outlet-name-mismatch',
-    purposes: AUTOMATIC,
-    check: (situation) => doubted(situation, 'outlet-name-mismatch'),
+    purposes: AUTOMATIC_PURPOSES,
+    check: (situation) => outletConflictMessage(situation, 'outlet-name-mismatch'),
   },
-  { code: 'switched-off-by-operator', purposes: AUTOMATIC, check: switchedOff },
-  { code: 'shut-down', purposes: RECOVERY, check: drawsStandby },
-  { code: 'cycle-limit', purposes: RECOVERY, check: cycleLimit },
-  { code: 'boot-grace', purposes: ['ups'], check: mayBoot },
+  { code: 'switched-off-by-operator', purposes: AUTOMATIC_PURPOSES, check: switchedOff },
+  { code: 'shut-down', purposes: RECOVERY_ONLY, check: drawsStandby },
+  { code: 'cycle-limit', purposes: RECOVERY_ONLY, check: cycleLimit },
+  { code: 'boot-grace', purposes: ['ups'], check: alreadyBooting },
 ]
 
 /** Blocks if a host that was verified off draws power again, which means that it is already booting. */
-function mayBoot({ state, host }: Situation): string | undefined {
+function alreadyBooting({ state, host }: GuardContext): string | undefined {
   if (liveOutage(state)?.hosts[host.name]?.offAt === undefined || state.policy.standbyWatts === 0) return undefined
   const watts = (host.levels[0] ?? []).map(
     ({ device, outlet }) => state.devicesNow[device]?.readings[outlet]?.watts ?? 0,
@@ -50,11 +54,11 @@ function mayBoot({ state, host }: Situation): string | undefined {
   return sum > state.policy.standbyWatts ? `${host.name} draws ${sum.toFixed(0)} W: it is booting.` : undefined
 }
 
-function unmapped({ host }: Situation): string | undefined {
+function unmapped({ host }: GuardContext): string | undefined {
   return host.levels.length > 0 ? undefined : `No power device is configured for ${host.name}: it is only watched.`
 }
 
-function protectedOutlet({ state, host, self }: Situation): string | undefined {
+function protectedOutlet({ state, host, self }: GuardContext): string | undefined {
   if (self?.overridesProtected === true) return undefined
   const index = policyIndex(state.policy)
   const ref = allOutlets(host).find(
@@ -65,7 +69,7 @@ function protectedOutlet({ state, host, self }: Situation): string | undefined {
   return `Outlet ${outletKey(ref)}${label === undefined ? '' : ` (${label})`} is protected: it is switched only by hand with --protected.`
 }
 
-function runsHere({ state, host, purpose }: Situation): string | undefined {
+function runsHere({ state, host, purpose }: GuardContext): string | undefined {
   // `peers-unknown` blocks automatic cycles of an unmatched host, but it does not apply to an operator.
   for (const { unmatched, ownNodeWithoutHost: node } of purpose === 'operator'
     ? Object.values(feedsOf(state).peers)
@@ -80,14 +84,14 @@ function runsHere({ state, host, purpose }: Situation): string | undefined {
   return `The watchdog runs on ${host.name}, so it could not turn the power back on.`
 }
 
-function identityMismatch({ state, host }: Situation): string | undefined {
+function identityMismatch({ state, host }: GuardContext): string | undefined {
   const bad = allOutlets(host).find(({ device }) => state.devicesNow[device]?.identityOk === false)
   if (bad === undefined) return undefined
   return `${bad.device} is not the device that was pinned. If it was replaced, run proxmox-watchdog devices accept ${bad.device}.`
 }
 
-function unreachable({ state, host, self }: Situation): string | undefined {
-  if (host.levels.length === 0 || answeringLevels(state, host, self?.level ?? 0).length > 0) return undefined
+function unreachable({ state, host, self }: GuardContext): string | undefined {
+  if (host.levels.length === 0 || reachableLevels(state, host, self?.level ?? 0).length > 0) return undefined
   const devices = [...new Set(allOutlets(host).map(({ device }) => device))]
   const reasons = devices.map((device) => {
     const error = state.devicesNow[device]?.lastError
@@ -100,12 +104,12 @@ function unreachable({ state, host, self }: Situation): string | undefined {
  * Allows one power operation at a time, with a pause in between. Starting a host after a power failure interrupts
  * nothing, so it waits less.
  */
-function cycleInFlight({ state, now, host, self, purpose }: Situation): string | undefined {
+function cycleInFlight({ state, now, host, self, purpose }: GuardContext): string | undefined {
   const isStart = purpose === 'ups' && liveOutage(state)?.hosts[host.name]?.offAt !== undefined
   for (const operation of operationsIn(state.intents)) {
     if (operation.id === self?.id) continue
     if (isStart && letsOthersStart(operation, allOutlets(host))) continue
-    if (isSettled(operation) && !sharesDevice(operation, allOutlets(host))) continue
+    if (hasFinishedCutting(operation) && !sharesDevice(operation, allOutlets(host))) continue
     return `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} is in progress, and only one host is switched at a time.`
   }
   if (isStart || purpose === 'operator' || (self !== undefined && self.barrier !== 'checking')) return undefined
@@ -113,7 +117,7 @@ function cycleInFlight({ state, now, host, self, purpose }: Situation): string |
   if (ended === undefined) return undefined
   const leftMs = state.policy.cycleSpacingMs - sinceMs(state, ended, now)
   if (leftMs <= 0) return undefined
-  return `A power cycle ended a moment ago; the next may begin in ${spell(leftMs)}.`
+  return `A power cycle ended a moment ago; the next may begin in ${durationText(leftMs)}.`
 }
 
 /**
@@ -133,7 +137,7 @@ export function letsOthersStart(
  * Reports whether an operation has finished cutting power but may linger: its ON keeps failing, or it is an OFF that
  * still has to disarm a device timer.
  */
-function isSettled({ barrier, kind }: PowerOperation): boolean {
+function hasFinishedCutting({ barrier, kind }: PowerOperation): boolean {
   return barrier === 'stuck' || (kind === 'off' && barrier === 'holding')
 }
 
@@ -141,7 +145,7 @@ function sharesDevice(operation: PowerOperation, refs: readonly { readonly devic
   return operation.legs.some(({ ref }) => refs.some(({ device }) => device === ref.device))
 }
 
-function mappingSuspect({ record }: Situation): string | undefined {
+function mappingSuspect({ record }: GuardContext): string | undefined {
   return record.mappingSuspect?.sentence
 }
 
@@ -149,14 +153,17 @@ function mappingSuspect({ record }: Situation): string | undefined {
  * Blocks if every usable level of power devices has a doubtful outlet. For a running operation, only its own level is
  * checked.
  */
-function doubted({ state, host, purpose, self }: Situation, code: OutletDoubt['code']): string | undefined {
-  const answering = answeringLevels(state, host, 0)
+function outletConflictMessage(
+  { state, host, purpose, self }: GuardContext,
+  code: OutletConflict['code'],
+): string | undefined {
+  const answering = reachableLevels(state, host, 0)
   const levels = self !== undefined ? [self.level] : answering.length > 0 ? answering : [...host.levels.keys()]
-  const doubts = levels.map((level) => doubtOfLevel(state, host, level, purpose))
+  const doubts = levels.map((level) => conflictOfLevel(state, host, level, purpose))
   return doubts.includes(undefined) ? undefined : doubts.find((doubt) => doubt?.code === code)?.sentence
 }
 
-function switchedOff({ state, host }: Situation): string | undefined {
+function switchedOff({ state, host }: GuardContext): string | undefined {
   const order = requestsOn(state, host.name).find(({ goal, purpose }) => goal === 'off' && purpose !== 'recovery')
   if (order !== undefined) return `${host.name} is to stay off at the request of ${order.by}: ${order.reason}.`
   for (const ref of host.levels[0] ?? []) {
@@ -174,7 +181,7 @@ function switchedOff({ state, host }: Situation): string | undefined {
 /**
  * Blocks if the host draws only standby power, which means that it was shut down. A hung host draws its usual power.
  */
-function drawsStandby({ state, host }: Situation): string | undefined {
+function drawsStandby({ state, host }: GuardContext): string | undefined {
   const limit = state.policy.standbyWatts
   const legs = host.levels[0] ?? []
   if (limit <= 0 || legs.length === 0) return undefined
@@ -193,7 +200,7 @@ export function cyclesInADay(state: State, record: HostRecord, now: At): number 
 }
 
 /** Enforces the cycle limits per outage and per 24 hours, and the lockout, which outlasts both. */
-function cycleLimit({ state, now, record, self }: Situation): string | undefined {
+function cycleLimit({ state, now, record, self }: GuardContext): string | undefined {
   // A cycle that has begun is already counted.
   if (self !== undefined && self.barrier !== 'checking') return undefined
   if (record.lockout !== undefined) return record.lockout.sentence

@@ -1,5 +1,5 @@
-import { list, spell } from '../phrase.ts'
-import { isInHands } from '../power/in-hands.ts'
+import { durationText, list } from '../phrase.ts'
+import { isManagedElsewhere } from '../power/in-hands.ts'
 import { knownOffIn } from '../power/known-off.ts'
 import { anyOnBattery, unknownUnits } from '../queries/supply.ts'
 import { memoized } from '../state/derived.ts'
@@ -9,16 +9,16 @@ import { policyIndex } from '../state/policy-index.ts'
 import type { HostNow, State } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
 import type { Unresponsive, UnresponsiveHosts } from './guard.ts'
-import { type Guard, RECOVERY, type Situation } from './guard.ts'
+import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 
-export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVERY, check: storm }]
+export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVERY_ONLY, check: storm }]
 
 /**
  * Returns the hosts of a cluster that are down, wedged, unknown, or missed the last round. Hosts that are off, shut
  * down, taken over by a request or locked out are excluded. A single missed round counts, because hosts in a storm
  * rarely fail in the same round.
  */
-export function notAlive(state: State, cluster: string): string[] {
+export function unresponsiveHostNames(state: State, cluster: string): string[] {
   const names: string[] = []
   const mistyped: string[] = []
   const isKnownOff = knownOffIn(state)
@@ -26,7 +26,7 @@ export function notAlive(state: State, cluster: string): string[] {
     const now = state.hostsNow[host.name]
     if (isAlive(now)) continue
     const isGivenUp = state.hosts[host.name]?.lockout !== undefined
-    if (isGivenUp || isKnownOff(host) || isInHands(state, host)) continue
+    if (isGivenUp || isKnownOff(host) || isManagedElsewhere(state, host)) continue
     if (seemsMistyped(now)) mistyped.push(host.name)
     names.push(host.name)
   }
@@ -46,7 +46,10 @@ export function unresponsiveHosts(state: State): UnresponsiveHosts {
   let counted: Map<string, Unresponsive> | undefined
   return (cluster) => {
     counted ??= new Map()
-    const known = counted.get(cluster) ?? { names: notAlive(state, cluster), limit: stormLimit(state, cluster) }
+    const known = counted.get(cluster) ?? {
+      names: unresponsiveHostNames(state, cluster),
+      limit: stormLimit(state, cluster),
+    }
     counted.set(cluster, known)
     return known
   }
@@ -58,39 +61,39 @@ export function stormLimit(state: State, cluster: string): number {
   return Math.max(1, Math.floor((count - 1) / 2))
 }
 
-function storm(situation: Situation): string | undefined {
+function storm(situation: GuardContext): string | undefined {
   const counted = situation.unresponsive(situation.host.cluster)
-  return counted.names.length <= counted.limit || isCanary(situation) ? undefined : refusalOf(counted).sentence
+  return counted.names.length <= counted.limit || isCanary(situation) ? undefined : stormRefusal(counted).sentence
 }
 
 /** The message is built once and shared by all dead hosts of a cluster. */
-const refusalOf = memoized((counted: Unresponsive) => ({
-  sentence: `${tooMany(counted)}. A shared cause, such as the network, is likely.`,
+const stormRefusal = memoized((counted: Unresponsive) => ({
+  sentence: `${describeUnresponsive(counted)}. A shared cause, such as the network, is likely.`,
 }))
 
-function tooMany({ names, limit }: Unresponsive): string {
+function describeUnresponsive({ names, limit }: Unresponsive): string {
   return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), and the limit is ${limit}`
 }
 
 /** After a long storm with healthy reference targets and mains power, a single dead host is power-cycled as a test. */
-function isCanary(situation: Situation): boolean {
+function isCanary(situation: GuardContext): boolean {
   const round = roundOf(situation.state)
   if (round.stormCanary !== undefined) return round.stormCanary.host === situation.host.name
   return canaryDue(situation) === situation.host.name
 }
 
 /** Caches the canary of each cluster for one decision, because the guards of every dead host need it. */
-const found = new WeakMap<UnresponsiveHosts, Map<string, string | undefined>>()
+const canaryCache = new WeakMap<UnresponsiveHosts, Map<string, string | undefined>>()
 
 /** Returns the host to power-cycle as a test, if one is due: the first dead host that no other guard blocks. */
-function canaryDue({ state, now, host: { cluster }, unresponsive, isHeldAnyway }: Situation): string | undefined {
+function canaryDue({ state, now, host: { cluster }, unresponsive, isHeldAnyway }: GuardContext): string | undefined {
   const round = roundOf(state)
   const since = round.storms[cluster]
   if (since === undefined || round.referencesAnswer !== true) return undefined
   if (elapsedMs(since, now) < state.policy.stormCanaryAfterMs) return undefined
   if (anyOnBattery(state, now) || unknownUnits(state, now).length > 0) return undefined
-  const known = found.get(unresponsive) ?? new Map<string, string | undefined>()
-  found.set(unresponsive, known)
+  const known = canaryCache.get(unresponsive) ?? new Map<string, string | undefined>()
+  canaryCache.set(unresponsive, known)
   if (known.has(cluster)) return known.get(cluster)
   const names = new Set(unresponsive(cluster).names)
   const isDown = ({ name, levels }: HostPolicy) =>
@@ -101,5 +104,5 @@ function canaryDue({ state, now, host: { cluster }, unresponsive, isHeldAnyway }
 }
 
 export function describeStorm(names: readonly string[], limit: number, ms: number): string {
-  return `${tooMany({ names, limit })}. No host is power-cycled; if the reference targets stay healthy, one is tried in ${spell(ms)}.`
+  return `${describeUnresponsive({ names, limit })}. No host is power-cycled; if the reference targets stay healthy, one is tried in ${durationText(ms)}.`
 }

@@ -37,7 +37,7 @@ export function diagnose(facts: WatchdogFacts): Diagnosis {
   }
   if (boot === undefined) return { verdict: 'unknown', sentence: `The guest cannot be inspected. ${trouble}`.trim() }
   if (boot.timer === undefined) return { verdict: 'unfed', sentence: whyNoDriver(facts.inspection) }
-  return feeding(boot.timer, facts.inspection?.feeders ?? [])
+  return diagnoseFeeding(boot.timer, facts.inspection?.feeders ?? [])
 }
 
 export function pausedAdvice(vmid: number): string {
@@ -54,7 +54,7 @@ function whyNoDriver(inspection: GuestInspection | undefined): string {
   return `The i6300esb module is not loaded${files.length === 0 ? '' : `: it is blacklisted in ${list(files)}`}.`
 }
 
-function feeding(timer: NonNullable<GuestBoot['timer']>, feeders: GuestInspection['feeders']): Diagnosis {
+function diagnoseFeeding(timer: NonNullable<GuestBoot['timer']>, feeders: GuestInspection['feeders']): Diagnosis {
   if (timer.active) {
     const program = feeders.find((each) => each.timer === timer.name)?.program ?? 'A program'
     const who = program === 'systemd' ? 'systemd (RuntimeWatchdogSec)' : program

@@ -3,8 +3,8 @@ import { judgeCluster } from '../cluster/model.ts'
 import { ago, config, guest, type LabSpec, lab, NOW, read, storage } from '../cluster/testing/lab.ts'
 import { allAlone, allOld } from '../cluster/testing/situations.ts'
 import { type GuestTrack, NEW_TRACK } from '../state/features/guests.ts'
-import { decideRecovery, outsideHold } from './recover.ts'
-import { takePing, takeSample } from './signs.ts'
+import { decideRecovery, externalHold } from './recover.ts'
+import { recordAgentPing, recordSample } from './signs.ts'
 
 const policy = {
   afterMs: 300_000,
@@ -70,16 +70,16 @@ test('a VM on another node that stalled at the same time counts as hung before i
 test('an untrusted view, an unknown run state and unknown storages each hold a reset back', () => {
   const model = judgeCluster(lab({ guests: [guest(100, 'pve1')], storages: [storage('pve1', 'local')] }), NOW)
   const vm = { ...model.guests[0]!, needs: ['local'] }
-  expect(outsideHold(vm, model)).toBeUndefined()
-  expect(outsideHold(vm, { ...model, trusted: false })?.code).toBe('cluster-unknown')
-  expect(outsideHold({ ...vm, running: undefined }, model)?.code).toBe('cluster-unknown')
-  expect(outsideHold({ ...vm, needs: undefined }, { ...model, storages: [] })?.code).toBe('storage')
+  expect(externalHold(vm, model)).toBeUndefined()
+  expect(externalHold(vm, { ...model, trusted: false })?.code).toBe('cluster-unknown')
+  expect(externalHold({ ...vm, running: undefined }, model)?.code).toBe('cluster-unknown')
+  expect(externalHold({ ...vm, needs: undefined }, { ...model, storages: [] })?.code).toBe('storage')
 })
 
 test('after a gap between two samples the signs of a hang are collected anew', () => {
   const { record, signs } = still(300, 3)
   const missesAfter = (seconds: number) =>
-    takeSample({ record, signs: { ...signs, sampledAt: ago(seconds) } }, signs.sample!, NOW, 90_000).signs.misses
+    recordSample({ record, signs: { ...signs, sampledAt: ago(seconds) } }, signs.sample!, NOW, 90_000).signs.misses
   expect([missesAfter(90), missesAfter(91)]).toEqual([3, undefined])
 })
 
@@ -87,6 +87,6 @@ test('the budget of an outage comes back only after the VM has been healthy for 
   const record = { ...NEW_TRACK.record, outageResets: 2 }
   const patient = { ...policy, clearAfterHealthyMs: 60_000 }
   const spentAfter = (seconds: number) =>
-    takePing({ record, signs: { healthySince: ago(seconds) } }, true, patient, NOW).record.outageResets
+    recordAgentPing({ record, signs: { healthySince: ago(seconds) } }, true, patient, NOW).record.outageResets
   expect([spentAfter(59), spentAfter(60)]).toEqual([2, 0])
 })

@@ -1,20 +1,20 @@
 import { holdsOn } from '../actions/holds.ts'
-import type { Target } from '../actions/holds-rules.ts'
+import type { HoldTarget } from '../actions/holds-rules.ts'
 import { guestName, isManagedByHa } from '../cluster/guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { cephTrouble, holdsGuests } from '../cluster/storage-trouble.ts'
 import type { Hold } from '../codes.ts'
-import { count, list, spell } from '../phrase.ts'
+import { count, durationText, list } from '../phrase.ts'
 import { type GuestRecoveryPolicy, type GuestTrack, NEW_TRACK } from '../state/features/guests.ts'
 import { roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { isHung, isSuspect, stillMs } from './signs.ts'
+import { inactiveMs, isHung, isSuspect } from './signs.ts'
 
 const DAY_MS = 86_400_000
 const OPT_OUT_TAGS = ['no-recover', 'maintenance']
 
-export type RecoveryScene = {
+export type RecoveryContext = {
   readonly guest: GuestModel
   readonly model: ClusterModel
   /** The tracking state of all VMs in the cluster, by ID. */
@@ -35,21 +35,21 @@ export function isExcluded({ tags }: GuestModel): boolean {
   return tags.some((tag) => OPT_OUT_TAGS.includes(tag.toLowerCase()))
 }
 
-export function decideRecovery(scene: RecoveryScene): RecoveryDecision {
-  const { guest, policy, now } = scene
-  const before = scene.tracks.get(guest.id) ?? NEW_TRACK
+export function decideRecovery(context: RecoveryContext): RecoveryDecision {
+  const { guest, policy, now } = context
+  const before = context.tracks.get(guest.id) ?? NEW_TRACK
   if (!isSuspect(before, now) || isExcluded(guest)) {
     return { do: 'nothing', track: before }
   }
-  const excuse = outsideHold(guest, scene.model, before.signs.sample?.lock) ?? severalHang(scene)
+  const excuse = externalHold(guest, context.model, before.signs.sample?.lock) ?? multipleHangsHold(context)
   const track = excuse === undefined ? before : { ...before, signs: { ...before.signs, excusedAt: now } }
   if (!isHung(track, policy, now)) return { do: 'nothing', track }
-  const hold = excuse ?? ownHold(track, scene) ?? scene.site
-  return hold === undefined ? { do: 'reset', track: charged(track, now) } : { do: 'hold', track, hold }
+  const hold = excuse ?? ownHold(track, context) ?? context.site
+  return hold === undefined ? { do: 'reset', track: withResetCounted(track, now) } : { do: 'hold', track, hold }
 }
 
 /** Returns an external condition that could explain why a VM is stalled, or could keep it from booting again. */
-export function outsideHold(guest: GuestModel, model: ClusterModel, lock = guest.lock): Hold | undefined {
+export function externalHold(guest: GuestModel, model: ClusterModel, lock = guest.lock): Hold | undefined {
   if (!model.trusted || guest.running !== true || model.sections.tasks?.fresh !== true) {
     return {
       code: 'cluster-unknown',
@@ -81,21 +81,21 @@ function storageTroubleOf({ node, needs = [] }: GuestModel, { storages, ceph }: 
  * Blocks a reset if other VMs hang too. A VM counts once it misses a ping, or if it has been idle about as long as this
  * one without being pinged yet.
  */
-function severalHang({ guest, model, tracks, policy, now }: RecoveryScene): Hold | undefined {
-  const ownMs = Math.max(policy.afterMs, stillMs(tracks.get(guest.id) ?? NEW_TRACK, now))
+function multipleHangsHold({ guest, model, tracks, policy, now }: RecoveryContext): Hold | undefined {
+  const ownMs = Math.max(policy.afterMs, inactiveMs(tracks.get(guest.id) ?? NEW_TRACK, now))
   const others = model.guests.filter(({ id, running }) => {
     const track = tracks.get(id)
     if (id === guest.id || running !== true || track === undefined) return false
     const { sample, misses = 0 } = track.signs
     if (sample?.state === 'io-error' || sample?.state === 'unresponsive') return true
-    return isSuspect(track, now) && (misses > 0 || stillMs(track, now) >= ownMs - policy.afterMs / 4)
+    return isSuspect(track, now) && (misses > 0 || inactiveMs(track, now) >= ownMs - policy.afterMs / 4)
   })
   if (others.length === 0) return undefined
   const names = [...others.slice(0, 3).map(guestName), ...(others.length > 3 ? [`${others.length - 3} more`] : [])]
   return { code: 'several-hang', sentence: `${list(names)} stopped responding too, which points to the storage.` }
 }
 
-function ownHold({ record, signs }: GuestTrack, { policy, now }: RecoveryScene): Hold | undefined {
+function ownHold({ record, signs }: GuestTrack, { policy, now }: RecoveryContext): Hold | undefined {
   const within = (at: At | undefined, ms: number) => at !== undefined && elapsedMs(at, now) < ms
   if (signs.probesDead !== true) {
     const sentence = 'No probe confirms the hang: it has never answered one, or the probes do not work.'
@@ -110,16 +110,19 @@ function ownHold({ record, signs }: GuestTrack, { policy, now }: RecoveryScene):
   }
   const wasReset = [record.resets.at(-1), record.last?.at].some((at) => within(at, policy.bootGraceMs))
   if (wasReset || (signs.sample?.uptimeS ?? 0) * 1000 < policy.bootGraceMs) {
-    return { code: 'boot-grace', sentence: `It was started or reset less than ${spell(policy.bootGraceMs)} ago.` }
+    return {
+      code: 'boot-grace',
+      sentence: `It was started or reset less than ${durationText(policy.bootGraceMs)} ago.`,
+    }
   }
   if (!within(signs.excusedAt, policy.afterMs)) return undefined
   return {
     code: 'settling',
-    sentence: `A possible external cause has just ended, so it gets ${spell(policy.afterMs)} to recover.`,
+    sentence: `A possible external cause has just ended, so it gets ${durationText(policy.afterMs)} to recover.`,
   }
 }
 
-function charged({ record, signs }: GuestTrack, now: At): GuestTrack {
+function withResetCounted({ record, signs }: GuestTrack, now: At): GuestTrack {
   const resets = [...record.resets.filter((at) => elapsedMs(at, now) < DAY_MS), now]
   return {
     record: { ...record, resets, outageResets: record.outageResets + 1 },
@@ -136,7 +139,7 @@ export function hasSpentBudget({ record }: GuestTrack, now: At): boolean {
  * Returns the state of the watchdog that blocks resetting a hung VM. Dry-run is returned last, because it implies that
  * nothing else blocks the reset.
  */
-export function siteHold(state: State, target: Target, now: At): Hold | undefined {
+export function siteHold(state: State, target: HoldTarget, now: At): Hold | undefined {
   const [hold] = holdsOn(state, 'guest-recovery', target, now)
   if (hold !== undefined && hold.code !== 'dry-run') return hold
   const own = target.guestHost

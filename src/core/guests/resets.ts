@@ -6,17 +6,17 @@ import type {
   GuestBoot,
   GuestEvent,
   GuestTrack,
+  ResetSource,
   VmSample,
   WatchdogAction,
   WatchdogDevice,
-  Witness,
 } from '../state/features/guests.ts'
 import { type At, elapsedMs } from '../time.ts'
 
 /**
  * The tracking state after new evidence. `witness` is set if the evidence revealed an expiry that was not yet counted.
  */
-export type Noticed = GuestTrack & { readonly witness?: Witness }
+export type TrackUpdate = GuestTrack & { readonly witness?: ResetSource }
 
 /** How long the journal and the agent get to explain a restart before it counts as a probable reset. */
 export const SETTLE_MS = 180_000
@@ -36,12 +36,12 @@ export function qemuEventsIn(lines: readonly string[]): readonly QemuEvent[] {
   })
 }
 
-export function takeQemuEvent({ record, signs }: GuestTrack, { event, line }: QemuEvent, now: At): Noticed {
+export function recordQemuEvent({ record, signs }: GuestTrack, { event, line }: QemuEvent, now: At): TrackUpdate {
   if (event === 'RESET') return { record, signs: { ...signs, loggedResetAt: now } }
   if (record.lines.includes(line)) return { record, signs }
   const noted = { ...record, lines: [...record.lines, line].slice(-MAX_LINES) }
   const unlogged = unloggedOf({ record, signs }, now)
-  if (record.last === undefined || unlogged === 0) return counted({ record: noted, signs }, 'journal', now)
+  if (record.last === undefined || unlogged === 0) return countExpiry({ record: noted, signs }, 'journal', now)
   return { record: { ...noted, last: { ...record.last, unlogged: unlogged - 1 } }, signs }
 }
 
@@ -53,32 +53,32 @@ export function followProcess(track: GuestTrack, sample: VmSample): GuestTrack {
   return { record: { ...record, run: { process: sample.process } }, signs: {} }
 }
 
-export function takeRunState(track: GuestTrack, { state }: VmSample, now: At): Noticed {
+export function recordRunState(track: GuestTrack, { state }: VmSample, now: At): TrackUpdate {
   const { record, signs } = track
   const paused = state === 'watchdog'
   if (state === 'unresponsive') return track
-  if (paused === (record.run.paused === true)) return isSettled(track, now) ? accountedFor(track, 'status') : track
+  if (paused === (record.run.paused === true)) return isSettled(track, now) ? markSeenBy(track, 'status') : track
   const changed = { record: { ...record, run: { ...record.run, paused } }, signs }
-  return paused ? witnessed(changed, 'status', now) : changed
+  return paused ? recordExpiry(changed, 'status', now) : changed
 }
 
 /**
  * Detects a restart from the page fault counter, which freezes while the guest hangs and restarts with the new kernel.
  */
-export function takeFaults(track: GuestTrack, { faults }: VmSample, now: At): GuestTrack {
+export function recordPageFaults(track: GuestTrack, { faults }: VmSample, now: At): GuestTrack {
   const before = track.signs.faults
   if (faults === undefined || faults === before?.count) return track
   const next = { record: track.record, signs: { ...track.signs, faults: { count: faults, changedAt: now } } }
   if (before === undefined) return next
-  if (faults > before.count) return isSettled(track, now) ? accountedFor(next, 'balloon') : next
-  if (isAwaited(track, 'balloon')) return accountedFor(next, 'balloon')
+  if (faults > before.count) return isSettled(track, now) ? markSeenBy(next, 'balloon') : next
+  if (isAwaited(track, 'balloon')) return markSeenBy(next, 'balloon')
   return { ...next, signs: { ...next.signs, restart: track.signs.restart ?? { from: before.changedAt, at: now } } }
 }
 
 /**
  * Records a guest boot. `bootstatus` stays set for the whole boot, so it counts only if the boot is known to be new.
  */
-export function takeBoot({ record, signs }: GuestTrack, boot: GuestBoot, now: At): Noticed {
+export function recordGuestBoot({ record, signs }: GuestTrack, boot: GuestBoot, now: At): TrackUpdate {
   // The agent may start before the driver is loaded, so wait for the driver before evaluating the boot.
   if (boot.timer === undefined) {
     const restart = signs.restart && elapsedMs(signs.restart.at, now) < SETTLE_MS ? signs.restart : undefined
@@ -90,9 +90,9 @@ export function takeBoot({ record, signs }: GuestTrack, boot: GuestBoot, now: At
     record: { ...record, run: { ...record.run, bootId: boot.id } },
     signs: { ...signs, boot, restart: undefined },
   }
-  if (!isNew || !boot.timer.causedBoot) return accountedFor(next, 'agent')
-  const noticed = witnessed(next, 'agent', now)
-  return signs.restart === undefined ? noticed : { ...noticed, ...accountedFor(noticed, 'balloon') }
+  if (!isNew || !boot.timer.causedBoot) return markSeenBy(next, 'agent')
+  const noticed = recordExpiry(next, 'agent', now)
+  return signs.restart === undefined ? noticed : { ...noticed, ...markSeenBy(noticed, 'balloon') }
 }
 
 const RESTARTING_TASK = /^(?:qm(?:reset|reboot|start|stop|shutdown|rollback|restore|resume)|qmigrate|ha\w+)$/
@@ -106,25 +106,25 @@ export function judgeRestart(
   device: WatchdogDevice | undefined,
   tasks: readonly Task[],
   now: At,
-): Noticed {
+): TrackUpdate {
   const { restart, loggedResetAt, sample } = signs
   const next = { record, signs: { ...signs, restart: undefined } }
   if (restart === undefined || sample === undefined || device?.action !== 'reset') return next
   // If qmeventd logged the reset, it would also have logged a watchdog expiry.
   if (loggedResetAt !== undefined && elapsedMs(loggedResetAt, restart.from) < SETTLE_MS) return next
   if (tasks.some((task) => isAbout(task, sample.vmid) && RESTARTING_TASK.test(task.type))) return next
-  return witnessed(next, 'balloon', now)
+  return recordExpiry(next, 'balloon', now)
 }
 
 /**
  * Records an expiry. Each source reports it only once, so a first report that follows another source's is the same
  * expiry.
  */
-function witnessed(track: GuestTrack, witness: Witness, now: At): Noticed {
-  return isAwaited(track, witness) ? accountedFor(track, witness) : counted(track, witness, now)
+function recordExpiry(track: GuestTrack, witness: ResetSource, now: At): TrackUpdate {
+  return isAwaited(track, witness) ? markSeenBy(track, witness) : countExpiry(track, witness, now)
 }
 
-function isAwaited({ record }: GuestTrack, witness: Witness): boolean {
+function isAwaited({ record }: GuestTrack, witness: ResetSource): boolean {
   return record.last?.seenBy.includes(witness) === false
 }
 
@@ -132,7 +132,7 @@ function isSettled({ record }: GuestTrack, now: At): boolean {
   return record.last !== undefined && elapsedMs(record.last.at, now) >= SETTLE_MS
 }
 
-function accountedFor({ record, signs }: GuestTrack, witness: Witness): GuestTrack {
+function markSeenBy({ record, signs }: GuestTrack, witness: ResetSource): GuestTrack {
   const { last } = record
   if (last === undefined || last.seenBy.includes(witness)) return { record, signs }
   return { record: { ...record, last: { ...last, seenBy: [...last.seenBy, witness] } }, signs }
@@ -142,7 +142,7 @@ function unloggedOf({ record: { last } }: GuestTrack, now: At): number {
   return last !== undefined && elapsedMs(last.at, now) < JOURNAL_LAG_MS ? last.unlogged : 0
 }
 
-function counted(track: GuestTrack, witness: Witness, now: At): Noticed {
+function countExpiry(track: GuestTrack, witness: ResetSource, now: At): TrackUpdate {
   const { record, signs } = track
   const cause = witness === 'balloon' ? 'probable' : 'watchdog'
   const last = { at: now, seenBy: [witness], unlogged: witness === 'journal' ? 0 : unloggedOf(track, now) + 1 }
@@ -162,7 +162,7 @@ const OUTCOMES: Readonly<Record<WatchdogAction, string>> = {
   none: 'stopped feeding its watchdog, which is set to take no action',
 }
 
-const EVIDENCE: Readonly<Record<Witness, string>> = {
+const EVIDENCE: Readonly<Record<ResetSource, string>> = {
   journal: 'qmeventd logged the expiry',
   agent: 'its kernel reports that the watchdog caused this boot',
   status: 'QEMU reports the status "watchdog"',
@@ -170,7 +170,7 @@ const EVIDENCE: Readonly<Record<Witness, string>> = {
 }
 
 /** Builds the event for a watchdog expiry. `name` has the form `web1 (qemu/100) on pve1`. */
-export function expiryEvent(name: string, action: WatchdogAction, witness: Witness, track: GuestTrack): GuestEvent {
+export function expiryEvent(name: string, action: WatchdogAction, witness: ResetSource, track: GuestTrack): GuestEvent {
   const { watchdog, probable } = track.record.counts
   const total = `Its watchdog has expired ${count(watchdog + probable, 'time')} so far`
   const rest = `${EVIDENCE[witness]}. ${total}${probable === 0 ? '' : ` (${probable} probable)`}.`

@@ -1,6 +1,6 @@
 import type { GuestRecoveryPolicy, GuestTrack, VmSample } from '../state/features/guests.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { followProcess, type Noticed, takeFaults, takeRunState } from './resets.ts'
+import { followProcess, recordPageFaults, recordRunState, type TrackUpdate } from './resets.ts'
 
 const MINUTE_MS = 60_000
 /** The agent logs every call inside the guest, so an active VM is queried only this often. */
@@ -10,15 +10,15 @@ const MIN_MISSES = 3
 const AGENT_GONE_MS = 10 * MINUTE_MS
 
 /** Records a status sample. If the previous one is older than `maxGapMs`, everything derived from it is discarded. */
-export function takeSample(before: GuestTrack, sample: VmSample, now: At, maxGapMs: number): Noticed {
+export function recordSample(before: GuestTrack, sample: VmSample, now: At, maxGapMs: number): TrackUpdate {
   const followed = followProcess(before, sample)
   const { sampledAt } = followed.signs
   const track = sampledAt !== undefined && elapsedMs(sampledAt, now) > maxGapMs ? { ...followed, signs: {} } : followed
-  const { record, signs } = takeFaults(takeActivity(track, sample, now), sample, now)
-  return takeRunState({ record, signs: { ...signs, sample, sampledAt: now } }, sample, now)
+  const { record, signs } = recordPageFaults(recordActivity(track, sample, now), sample, now)
+  return recordRunState({ record, signs: { ...signs, sample, sampledAt: now } }, sample, now)
 }
 
-function takeActivity(track: GuestTrack, { state, activityBytes }: VmSample, now: At): GuestTrack {
+function recordActivity(track: GuestTrack, { state, activityBytes }: VmSample, now: At): GuestTrack {
   const { record, signs } = track
   if (state !== 'running') return { record, signs: { ...signs, stillSince: undefined, misses: 0 } }
   if (signs.stillSince === undefined) return { record, signs: { ...signs, stillSince: now } }
@@ -36,7 +36,7 @@ function alive({ record, signs }: GuestTrack, now: At): GuestTrack {
 /**
  * Records an agent ping. `answered` is undefined if the ping never reached the guest, which is not evidence of a hang.
  */
-export function takePing(
+export function recordAgentPing(
   { record, signs }: GuestTrack,
   answered: boolean | undefined,
   policy: GuestRecoveryPolicy,
@@ -62,7 +62,11 @@ export function takePing(
 export type ProbeReplies = { readonly answered: readonly string[]; readonly dead: readonly string[] }
 
 /** Records probe results. A missing reply counts only if the address used to reply, since a firewall may block it. */
-export function takeProbes({ record, signs }: GuestTrack, { answered, dead }: ProbeReplies, now: At): GuestTrack {
+export function recordProbeReplies(
+  { record, signs }: GuestTrack,
+  { answered, dead }: ProbeReplies,
+  now: At,
+): GuestTrack {
   if (answered.length > 0) {
     return alive({ record: { ...record, run: { ...record.run, answeredAt: answered } }, signs }, now)
   }
@@ -70,26 +74,26 @@ export function takeProbes({ record, signs }: GuestTrack, { answered, dead }: Pr
   return { record, signs: { ...signs, probesDead } }
 }
 
-export function stillMs({ signs }: GuestTrack, now: At): number {
+export function inactiveMs({ signs }: GuestTrack, now: At): number {
   return signs.stillSince === undefined ? 0 : elapsedMs(signs.stillSince, now)
 }
 
 /** Reports whether a VM whose agent used to respond has shown no activity for a minute. It may just be idle. */
 export function isSuspect(track: GuestTrack, now: At): boolean {
-  return track.record.run.agentAnswered === true && stillMs(track, now) >= MINUTE_MS
+  return track.record.run.agentAnswered === true && inactiveMs(track, now) >= MINUTE_MS
 }
 
 export function isHung(track: GuestTrack, { afterMs }: GuestRecoveryPolicy, now: At): boolean {
-  return isSuspect(track, now) && stillMs(track, now) >= afterMs && (track.signs.misses ?? 0) >= MIN_MISSES
+  return isSuspect(track, now) && inactiveMs(track, now) >= afterMs && (track.signs.misses ?? 0) >= MIN_MISSES
 }
 
-type Visitable = { readonly track: GuestTrack }
+type TrackedGuest = { readonly track: GuestTrack }
 
 /**
  * Selects the VMs whose agents to call in this poll. Three queues take turns so that none starves: VMs that missed a
  * ping or restarted, inactive VMs, and routine checks. Within a queue, the longest wait goes first.
  */
-export function dueVisits<T extends Visitable>(
+export function dueAgentCalls<T extends TrackedGuest>(
   all: readonly T[],
   recovers: boolean,
   max: number,

@@ -1,5 +1,5 @@
 /** A local date and time. `month` ranges from 1 to 12. */
-export type Civil = {
+export type CivilTime = {
   readonly year: number
   readonly month: number
   readonly day: number
@@ -11,12 +11,12 @@ export type Civil = {
 /** The calendar of a time zone. The caller provides it, because the core has no time zone data. */
 export interface Calendar {
   /** Converts a timestamp to local time. `weekday` is 0 for Sunday. */
-  civil(wallMs: number): Civil & { readonly weekday: number }
+  civil(wallMs: number): CivilTime & { readonly weekday: number }
   /**
    * Converts local time to a timestamp. Out-of-range days and skipped hours carry over, so day 0 is in the previous
    * month.
    */
-  wallMs(civil: Civil): number
+  wallMs(civil: CivilTime): number
 }
 
 const DAY_MS = 86_400_000
@@ -49,7 +49,7 @@ function daysBefore(year: number, month: number): number {
   return years * 365 + leaps + Math.floor((months * 153 + 2) / 5) - 719_468
 }
 
-function dateOf(days: number): Pick<Civil, 'year' | 'month' | 'day'> {
+function dateOf(days: number): Pick<CivilTime, 'year' | 'month' | 'day'> {
   // 400 years have 146,097 days, which gives an estimate that is off by at most one year.
   let year = 1970 + Math.floor((days * 400) / 146_097)
   if (daysBefore(year + 1, 1) <= days) year += 1

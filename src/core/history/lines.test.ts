@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { readHistory } from '../../proxmox/reading/history.ts'
-import { coarser, lineOf, resolutionS, sampleAt, summaryOf, within } from './lines.ts'
-import { type Point, recipesFor } from './metrics.ts'
+import { downsample, resolutionS, sampleAt, seriesOf, summaryOf, within } from './lines.ts'
+import { type Point, seriesDefinitionsFor } from './metrics.ts'
 import { timeframeFor } from './timeframe.ts'
 
 const point = (timeS: number, values: Point['values'] = {}): Point => ({ timeS, values })
@@ -12,12 +12,12 @@ const recorded = (name: string): readonly Point[] => {
 }
 
 describe('a series over the nodes of a cluster', () => {
-  const [cpu] = recipesFor('node', 'cpu')!
+  const [cpu] = seriesDefinitionsFor('node', 'cpu')!
 
   it('the CPU usage of a cluster is weighted by cores', () => {
     const small = [point(60, { cpu: 1, maxcpu: 2 }), point(120, { cpu: 1, maxcpu: 2 })]
     const large = [point(60, { cpu: 0, maxcpu: 6 }), point(120, {})]
-    expect(lineOf(cpu!, [small, large]).samples).toEqual([
+    expect(seriesOf(cpu!, [small, large]).samples).toEqual([
       { timeS: 60, value: 0.25 },
       // An offline node does not lower the mean.
       { timeS: 120, value: 1 },
@@ -25,7 +25,7 @@ describe('a series over the nodes of a cluster', () => {
   })
 
   it('a series has no value where no node recorded data', () => {
-    expect(lineOf(cpu!, [[point(60)], [point(60)]]).samples).toEqual([{ timeS: 60 }])
+    expect(seriesOf(cpu!, [[point(60)], [point(60)]]).samples).toEqual([{ timeS: 60 }])
     expect(summaryOf([{ timeS: 60 }])).toBeUndefined()
   })
 
@@ -34,21 +34,23 @@ describe('a series over the nodes of a cluster', () => {
       [point(60, { netin: 10, netout: 1, memused: 1, memtotal: 4 })],
       [point(60, { netin: 30, netout: 2, memused: 6, memtotal: 10 })],
     ]
-    expect(recipesFor('node', 'net')!.map((recipe) => lineOf(recipe, nodes).samples[0]?.value)).toEqual([40, 3])
-    expect(lineOf(recipesFor('node', 'mem')![0]!, nodes).samples[0]?.value).toBe(0.5)
+    expect(seriesDefinitionsFor('node', 'net')!.map((recipe) => seriesOf(recipe, nodes).samples[0]?.value)).toEqual([
+      40, 3,
+    ])
+    expect(seriesOf(seriesDefinitionsFor('node', 'mem')![0]!, nodes).samples[0]?.value).toBe(0.5)
   })
 })
 
 describe('nodes with different resolutions', () => {
   it('fine data is downsampled to the coarsest resolution', () => {
     const fine = Array.from({ length: 60 }, (_, index) => point(index * 60, { netin: index < 30 ? 10 : 30, netout: 1 }))
-    const [first, second, ...others] = coarser(fine, 1800)
+    const [first, second, ...others] = downsample(fine, 1800)
     expect([first, second]).toEqual([point(0, { netin: 10, netout: 1 }), point(1800, { netin: 30, netout: 1 })])
     expect(others).toEqual([])
-    expect(coarser(fine, 60)).toBe(fine)
+    expect(downsample(fine, 60)).toBe(fine)
     const coarse = [point(0, { netin: 5 }), point(1800, { netin: 5 })]
-    const [net] = recipesFor('node', 'net')!
-    expect(lineOf(net!, [coarser(fine, 1800), coarse]).samples.map(({ value }) => value)).toEqual([15, 35])
+    const [net] = seriesDefinitionsFor('node', 'net')!
+    expect(seriesOf(net!, [downsample(fine, 1800), coarse]).samples.map(({ value }) => value)).toEqual([15, 35])
   })
 })
 
@@ -61,8 +63,8 @@ describe('recorded responses', () => {
     expect(points).toHaveLength(60)
     expect(resolutionS(points)).toBe(60)
     for (const metric of metrics) {
-      for (const recipe of recipesFor(subject, metric)!) {
-        const line = lineOf(recipe, [points])
+      for (const recipe of seriesDefinitionsFor(subject, metric)!) {
+        const line = seriesOf(recipe, [points])
         expect(summaryOf(line.samples), `${metric} ${recipe.name}`).toBeDefined()
         // The machine had been running for half of that hour.
         expect(line.samples[0]?.value).toBeUndefined()
@@ -71,7 +73,7 @@ describe('recorded responses', () => {
   })
 
   it('the recorded data yields the numbers that Proxmox shows', () => {
-    const line = lineOf(recipesFor('node', 'cpu')![0]!, [recorded('nodes_pve1_rrddata_timeframe_hour')])
+    const line = seriesOf(seriesDefinitionsFor('node', 'cpu')![0]!, [recorded('nodes_pve1_rrddata_timeframe_hour')])
     expect(line.samples.at(-1)?.value).toBeCloseTo(0.562980982390428, 12)
   })
 })

@@ -1,15 +1,15 @@
-import type { HistoryUnit, LineRecipe, Point } from './metrics.ts'
+import type { HistoryUnit, Point, SeriesDefinition } from './metrics.ts'
 
 /** A point of a time series. `value` is undefined if nothing was recorded. */
 export type Sample = { readonly timeS: number; readonly value?: number }
-export type Line = { readonly name: string; readonly unit: HistoryUnit; readonly samples: readonly Sample[] }
+export type HistorySeries = { readonly name: string; readonly unit: HistoryUnit; readonly samples: readonly Sample[] }
 export type Summary = { readonly min: number; readonly avg: number; readonly max: number }
 
 /**
  * Combines the data of one or more members, such as the nodes of a cluster, into one series. A member without data at
  * some time is left out of the mean for that time.
  */
-export function lineOf(recipe: LineRecipe, members: readonly (readonly Point[])[]): Line {
+export function seriesOf(recipe: SeriesDefinition, members: readonly (readonly Point[])[]): HistorySeries {
   const sums = new Map<number, { value: number; of: number; recorded: boolean }>()
   for (const { timeS, values } of members.flat()) {
     const sum = sums.get(timeS) ?? { value: 0, of: 0, recorded: false }
@@ -31,7 +31,7 @@ export function lineOf(recipe: LineRecipe, members: readonly (readonly Point[])[
 }
 
 /** Downsamples points to `stepS`. Proxmox versions differ in resolution, and points must be aligned to be added. */
-export function coarser(points: readonly Point[], stepS: number): readonly Point[] {
+export function downsample(points: readonly Point[], stepS: number): readonly Point[] {
   const own = resolutionS(points)
   if (own === undefined || own >= stepS) return points
   const buckets = Map.groupBy(points, ({ timeS }) => Math.floor(timeS / stepS) * stepS)

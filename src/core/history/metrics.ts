@@ -8,7 +8,7 @@ export type Subject = 'node' | 'guest' | 'storage'
 export type HistoryUnit = 'ratio' | 'bytes-per-second' | 'load'
 
 /** Describes how to compute one series from the fields of Proxmox's RRD data. */
-export type LineRecipe = {
+export type SeriesDefinition = {
   readonly name: string
   readonly unit: HistoryUnit
   /** Returns the value of a point. With `of` as the weight, members are averaged; without it they are summed. */
@@ -17,24 +17,24 @@ export type LineRecipe = {
 }
 
 const plain = (key: string) => (values: Point['values']) => values[key]
-const share = (name: string, part: string, whole: string): LineRecipe => ({
+const share = (name: string, part: string, whole: string): SeriesDefinition => ({
   name,
   unit: 'ratio',
   value: plain(part),
   of: plain(whole),
 })
 /** Builds a series whose mean is weighted by the number of CPU cores. */
-const byCores = (name: string, unit: HistoryUnit, key: string): LineRecipe => ({
+const byCores = (name: string, unit: HistoryUnit, key: string): SeriesDefinition => ({
   name,
   unit,
   value: ({ [key]: value, maxcpu }) => (value === undefined || maxcpu === undefined ? undefined : value * maxcpu),
   of: plain('maxcpu'),
 })
-const flow = (name: string, key: string): LineRecipe => ({ name, unit: 'bytes-per-second', value: plain(key) })
+const flow = (name: string, key: string): SeriesDefinition => ({ name, unit: 'bytes-per-second', value: plain(key) })
 
 const NETWORK = [flow('in', 'netin'), flow('out', 'netout')]
 
-const RECIPES: Readonly<Record<Subject, Partial<Record<HistoryMetric, readonly LineRecipe[]>>>> = {
+const RECIPES: Readonly<Record<Subject, Partial<Record<HistoryMetric, readonly SeriesDefinition[]>>>> = {
   node: {
     cpu: [byCores('cpu', 'ratio', 'cpu')],
     mem: [share('memory', 'memused', 'memtotal')],
@@ -53,6 +53,6 @@ const RECIPES: Readonly<Record<Subject, Partial<Record<HistoryMetric, readonly L
 }
 
 /** Returns the series that make up a metric for a subject, or undefined if Proxmox does not record that metric. */
-export function recipesFor(subject: Subject, metric: HistoryMetric): readonly LineRecipe[] | undefined {
+export function seriesDefinitionsFor(subject: Subject, metric: HistoryMetric): readonly SeriesDefinition[] | undefined {
   return RECIPES[subject][metric]
 }

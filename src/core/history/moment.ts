@@ -1,4 +1,4 @@
-import { type Calendar, type Civil, UTC } from './calendar.ts'
+import { type Calendar, type CivilTime, UTC } from './calendar.ts'
 
 /** A point in time given by the user. If only a day was given, `length` is `day` and `wallMs` is its start. */
 export type Moment = { readonly wallMs: number; readonly length: 'moment' | 'day' }
@@ -16,7 +16,7 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
   [/^d(?:ays?)?$/, 86_400_000],
   [/^w(?:eeks?)?$/, 604_800_000],
 ]
-const MAX = 40
+const MAX_INPUT_LENGTH = 40
 
 /**
  * Parses a time in the past: `2025-03-01`, `2025-03-01 12:00`, `2025-03-01T12:00Z`, `15:00`, `yesterday 15:00`, `monday
@@ -25,16 +25,16 @@ const MAX = 40
  */
 export function parseMoment(text: string, nowMs: number, calendar: Calendar): Moment | undefined {
   const phrase = text.trim().toLowerCase().replaceAll(/\s+/g, ' ')
-  if (phrase.length === 0 || phrase.length > MAX) return undefined
+  if (phrase.length === 0 || phrase.length > MAX_INPUT_LENGTH) return undefined
   if (phrase === 'now') return { wallMs: nowMs, length: 'moment' }
-  return dated(phrase, calendar) ?? before(phrase, nowMs, calendar) ?? named(phrase, nowMs, calendar)
+  return parseDate(phrase, calendar) ?? parseRelative(phrase, nowMs, calendar) ?? parseNamedDay(phrase, nowMs, calendar)
 }
 
 const DATED =
   /^(\d{4})-(\d\d)-(\d\d)(?:[t ](\d{1,2}):(\d\d)(?::(\d\d)(?:\.\d+)?)?)? ?(?:(z|utc)|([+-])(\d\d):?(\d\d))?$/
 
 /** Parses ISO 8601 and its common informal variants. */
-function dated(phrase: string, calendar: Calendar): Moment | undefined {
+function parseDate(phrase: string, calendar: Calendar): Moment | undefined {
   const match = DATED.exec(phrase)
   if (match === null) return undefined
   const [, year, month, day, hour, minute, second, utc, sign, zoneHours, zoneMinutes] = match
@@ -51,7 +51,7 @@ function dated(phrase: string, calendar: Calendar): Moment | undefined {
   return { wallMs, length: hour === undefined ? 'day' : 'moment' }
 }
 
-function exists(civil: Civil): boolean {
+function exists(civil: CivilTime): boolean {
   const day = UTC.civil(UTC.wallMs({ ...civil, hour: 0, minute: 0, second: 0 }))
   const carried = day.year !== civil.year || day.month !== civil.month || day.day !== civil.day
   return !carried && civil.hour < 24 && civil.minute < 60 && civil.second < 60
@@ -60,7 +60,7 @@ function exists(civil: Civil): boolean {
 /**
  * Parses `-2h30m`, `2h30m`, `2h ago`, `2 days ago` or `an hour ago`. Days are calendar days and keep the time of day.
  */
-function before(phrase: string, nowMs: number, calendar: Calendar): Moment | undefined {
+function parseRelative(phrase: string, nowMs: number, calendar: Calendar): Moment | undefined {
   const spoken = /^(?:-(.+)|(.+) ago|(\d.*))$/.exec(phrase)
   const span = (spoken?.[1] ?? spoken?.[2] ?? spoken?.[3] ?? '').replace(/^an? (?=\w)/, '1 ')
   const parts = [...span.matchAll(/(\d{1,6}(?:\.\d{1,3})?) ?([a-z]+)/g)]
@@ -85,7 +85,7 @@ function unitOf(word: string): number | undefined {
 }
 
 /** Parses a day name, a time of day, or both in either order. */
-function named(phrase: string, nowMs: number, calendar: Calendar): Moment | undefined {
+function parseNamedDay(phrase: string, nowMs: number, calendar: Calendar): Moment | undefined {
   const words = phrase.split(/[ ,]+/).filter((word) => !FILLERS.has(word))
   const times = words.map(timeOf)
   const clock = times.find((time) => time !== undefined)
@@ -107,7 +107,7 @@ function named(phrase: string, nowMs: number, calendar: Calendar): Moment | unde
 }
 
 /** Parses a time of day such as `15:00`, `3:00:30`, `3pm` or `noon`. */
-function timeOf(word: string): Pick<Civil, 'hour' | 'minute' | 'second'> | undefined {
+function timeOf(word: string): Pick<CivilTime, 'hour' | 'minute' | 'second'> | undefined {
   if (word === 'noon' || word === 'midnight') return { hour: word === 'noon' ? 12 : 0, minute: 0, second: 0 }
   const [, hours, minute = '0', second = '0', half] =
     /^(\d{1,2}):([0-5]\d)(?::([0-5]\d))?(am|pm)?$/.exec(word) ?? /^(\d{1,2})()()(am|pm)$/.exec(word) ?? []

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import { UTC } from './calendar.ts'
 import { chartRows, columnsOf, niceTop } from './chart.ts'
-import { type Asked, windowOf } from './window.ts'
+import { type WindowOptions, windowOf } from './window.ts'
 
 /** This is a Saturday. */
 const NOON = Date.UTC(2025, 2, 1, 12)
 const iso = (ms: number) => new Date(ms).toISOString().slice(0, 16)
 
-function window(asked: Asked): string {
+function window(asked: WindowOptions): string {
   const answer = windowOf(asked, NOON, UTC)
   if (!answer.ok) return answer.sentence
   const { fromMs, toMs, atMs } = answer.window

@@ -4,8 +4,8 @@ import { MOMENT_EXPECTED, type Moment, parseMoment } from './moment.ts'
 
 /** The time range to show. `atMs` is the point in time that the user asked about. */
 export type Window = { readonly fromMs: number; readonly toMs: number; readonly atMs?: number }
-export type Asked = { readonly at?: string; readonly from?: string; readonly to?: string }
-export type WindowAnswer = Result<{ window: Window }>
+export type WindowOptions = { readonly at?: string; readonly from?: string; readonly to?: string }
+export type WindowResult = Result<{ window: Window }>
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
@@ -15,7 +15,7 @@ const DAY_MS = 24 * HOUR_MS
  * Converts the user's options to a time range: around `--at` (or that whole day), between `--from` and `--to`, or the
  * last hour by default. The range never extends into the future.
  */
-export function windowOf({ at, from, to }: Asked, nowMs: number, calendar: Calendar): WindowAnswer {
+export function windowOf({ at, from, to }: WindowOptions, nowMs: number, calendar: Calendar): WindowResult {
   if (at !== undefined && (from !== undefined || to !== undefined)) {
     return { ok: false, sentence: '--at cannot be combined with --from or --to.' }
   }

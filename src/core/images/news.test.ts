@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { NOTHING_KNOWN, newsOf } from './news.ts'
+import { EMPTY_IMAGE_MEMORY, newsOf } from './news.ts'
 import type { CheckedImage } from './types.ts'
 
 const AWAY = { state: 'unknown', why: 'away' } as const
@@ -28,7 +28,7 @@ test.each<[string, (Partial<CheckedImage> | 'unread')[], string[]]>([
     ['missing', 'check-incomplete', '', ''],
   ],
 ])('the image check reports %s', (_, checks, expected) => {
-  let memory = NOTHING_KNOWN
+  let memory = EMPTY_IMAGE_MEMORY
   const heard = checks.map((check) => {
     const images = check === 'unread' ? [] : [{ image: 'app:1', places: ['f:1'], state: 'exists' as const, ...check }]
     const unread = check === 'unread' ? [{ place: 'f', why: 'gone' }] : []

@@ -1,15 +1,17 @@
 import { type CheckedImage, type ImageReport, newerTagsOf } from './types.ts'
 
-type Known = Pick<CheckedImage, 'image' | 'digest' | 'newerTag' | 'closerTags'> & { readonly isMissing: boolean }
+type RememberedImage = Pick<CheckedImage, 'image' | 'digest' | 'newerTag' | 'closerTags'> & {
+  readonly isMissing: boolean
+}
 
 /** The results of earlier checks, which are kept so that nothing is reported twice. */
 export type ImageMemory = {
-  readonly images: readonly Known[]
+  readonly images: readonly RememberedImage[]
   /** The items that could not be checked, each with its number of consecutive failures. */
   readonly failures: readonly (readonly [what: string, times: number])[]
 }
 
-export const NOTHING_KNOWN: ImageMemory = { images: [], failures: [] }
+export const EMPTY_IMAGE_MEMORY: ImageMemory = { images: [], failures: [] }
 
 type ImageNews = {
   readonly code: 'image-missing' | 'image-update' | 'image-check-incomplete'
@@ -54,7 +56,7 @@ export function newsOf(report: ImageReport, before: ImageMemory): { news: ImageN
   return { news, memory: { images: [...kept.values()], failures: [...failures] } }
 }
 
-function changesOf(checked: CheckedImage, last: Known | undefined): ImageNews[] {
+function changesOf(checked: CheckedImage, last: RememberedImage | undefined): ImageNews[] {
   const { image, places, state, why, digest, link } = checked
   const more = places.length > 1 ? ` and ${places.length - 1} more` : ''
   const where = `Used in ${places[0]}${more}.${link === undefined ? '' : ` ${link}`}`

@@ -13,7 +13,7 @@ export const LRM_IDLE_MS = 640_000
 const STALE_LRM_S = 600
 
 /** Returns the online nodes whose LRM may hold the watchdog. These nodes reset themselves if they lose quorum. */
-export function holdingNodes({ ha, nodes }: Pick<ClusterModel, 'ha' | 'nodes'>): readonly string[] {
+export function nodesHoldingWatchdog({ ha, nodes }: Pick<ClusterModel, 'ha' | 'nodes'>): readonly string[] {
   const { lrms = [], master } = ha?.value ?? {}
   const newestS = Math.max(master?.timestampS ?? 0, ...lrms.map(({ timestampS }) => timestampS))
   return lrms

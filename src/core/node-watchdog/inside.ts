@@ -1,5 +1,5 @@
 /** The watchdog state of a node, read by a script on the node that opens no watchdog device. */
-export type InsideFacts = {
+export type NodeWatchdogFacts = {
   /** Whether the script ran as root, which is required to see the processes that hold the device. */
   readonly root: boolean
   /** Whether /run/watchdog-mux.active exists, which is the case while watchdog-mux has clients. */
@@ -7,8 +7,8 @@ export type InsideFacts = {
   /** Whether /dev/watchdog or /dev/watchdogN exists. The device is not opened. */
   readonly deviceNode: boolean
   /** Processes that hold a watchdog device open. */
-  readonly holders: readonly Holder[]
-  readonly devices: readonly WatchdogDevice[]
+  readonly holders: readonly DeviceHolder[]
+  readonly devices: readonly NodeWatchdogDevice[]
   /** The loaded watchdog kernel modules and their relevant parameters. */
   readonly modules: readonly WatchdogModule[]
   readonly units: Readonly<Partial<Record<WatchdogUnit, UnitState>>>
@@ -17,12 +17,12 @@ export type InsideFacts = {
   readonly haManagerVersion?: string
 }
 
-export type Holder = { readonly device: string; readonly pid: number; readonly command: string }
+export type DeviceHolder = { readonly device: string; readonly pid: number; readonly command: string }
 
 /**
  * An entry of /sys/class/watchdog. Fields that the driver does not report are omitted, and ipmi_watchdog has no entry.
  */
-export type WatchdogDevice = {
+export type NodeWatchdogDevice = {
   readonly name: string
   readonly identity?: string
   readonly timeoutS?: number
@@ -36,14 +36,14 @@ export const WATCHDOG_UNITS = ['watchdog-mux', 'pve-ha-lrm', 'pve-ha-crm'] as co
 export type WatchdogUnit = (typeof WATCHDOG_UNITS)[number]
 export type UnitState = { readonly enabled: string; readonly active: string; readonly pid: number }
 
-export const INSIDE_HEAD = 'proxmox-watchdog inside 1'
-export const INSIDE_END = 'end'
+export const INSPECTION_HEADER = 'proxmox-watchdog inside 1'
+export const INSPECTION_FOOTER = 'end'
 
 /** Parses the output of the inspection script. Returns undefined if it is truncated or comes from another program. */
-export function parseInside(text: string): InsideFacts | undefined {
+export function parseInspection(text: string): NodeWatchdogFacts | undefined {
   const lines = text.split('\n').map((line) => line.trimEnd())
-  const start = lines.indexOf(INSIDE_HEAD)
-  const end = lines.indexOf(INSIDE_END, start)
+  const start = lines.indexOf(INSPECTION_HEADER)
+  const end = lines.indexOf(INSPECTION_FOOTER, start)
   if (start < 0 || end < 0) return undefined
   const entries = lines.slice(start + 1, end).map((line) => {
     const [key = '', ...words] = line.split(' ')
@@ -65,12 +65,12 @@ export function parseInside(text: string): InsideFacts | undefined {
         isUnit(name) ? [[name, { enabled, active, pid: Number(pid) || 0 }]] : [],
       ),
     ),
-    ...maybe('configuredModule', one('configured')),
-    ...maybe('haManagerVersion', one('manager')),
+    ...optionalField('configuredModule', one('configured')),
+    ...optionalField('haManagerVersion', one('manager')),
   }
 }
 
-function devicesOf(entries: readonly (readonly string[])[]): WatchdogDevice[] {
+function devicesOf(entries: readonly (readonly string[])[]): NodeWatchdogDevice[] {
   const names = [...new Set(entries.map(([name = '']) => name))]
   return names.map((name) => {
     const value = (field: string) =>
@@ -82,10 +82,10 @@ function devicesOf(entries: readonly (readonly string[])[]): WatchdogDevice[] {
     const nowayout = value('nowayout')
     return {
       name,
-      ...maybe('identity', value('identity')),
-      ...maybe('timeoutS', Number.isFinite(timeout) ? timeout : undefined),
-      ...maybe('state', value('state')),
-      ...maybe('nowayout', nowayout === undefined ? undefined : nowayout !== '0'),
+      ...optionalField('identity', value('identity')),
+      ...optionalField('timeoutS', Number.isFinite(timeout) ? timeout : undefined),
+      ...optionalField('state', value('state')),
+      ...optionalField('nowayout', nowayout === undefined ? undefined : nowayout !== '0'),
     }
   })
 }
@@ -106,11 +106,11 @@ function isUnit(name: string): name is WatchdogUnit {
   return (WATCHDOG_UNITS as readonly string[]).includes(name)
 }
 
-function maybe<K extends string, T>(key: K, value: T | undefined): { readonly [key in K]?: T } {
+function optionalField<K extends string, T>(key: K, value: T | undefined): { readonly [key in K]?: T } {
   return (value === undefined || value === '' ? {} : { [key]: value }) as { readonly [key in K]?: T }
 }
 
 /** Reports whether the holder is watchdog-mux, by the kernel's process name, which is truncated to 15 characters. */
-export function isMux({ command }: Holder): boolean {
+export function isMux({ command }: DeviceHolder): boolean {
   return command === 'watchdog-mux'
 }

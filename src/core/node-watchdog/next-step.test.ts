@@ -2,11 +2,11 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { DisarmRow } from '../state/features/disarm.ts'
 import { later } from '../time.ts'
-import { nextStep, turned } from './next-step.ts'
-import { refusal } from './refuse.ts'
-import { adopted } from './restart.ts'
-import { inside, masked, NOW, row, sight } from './testing/sights.ts'
-import type { Sight, Step } from './types.ts'
+import { nextStep, rearmIfExpired } from './next-step.ts'
+import { checkDisarm } from './refuse.ts'
+import { adoptDisarmRow } from './restart.ts'
+import { inside, masked, NOW, observation, row } from './testing/sights.ts'
+import type { DisarmObservation, DisarmStep } from './types.ts'
 
 const looked = (facts = inside(), agoMs = 1_000) => ({
   inside: { ok: true as const, at: later(NOW, -agoMs), facts },
@@ -18,105 +18,140 @@ const softdogLeft = { holders: [], units: masked(0), devices: [{ name: 'watchdog
 const good = (more: Partial<DisarmRow> = {}) => row({ forGood: true, ...more })
 const after = (ms: number) => ({ now: later(NOW, ms) })
 
-const TABLE: readonly [string, DisarmRow, Sight, Step['do'] | string][] = [
-  ['HA is asked to let go', row(), sight(), 'disarm-ha'],
-  ['what a person has disarmed is not taken over', row(), sight(released), 'settle'],
-  ['the LRMs are awaited after a person’s request, too', row(), sight({ armed: 'disarming' }), 'wait'],
-  ['what another feature has disarmed is joined', row(), sight({ ...released, owners: [PVE2] }), 'disarm-ha'],
-  ['it is waited for', row({ haAsked: true, askedAt: NOW }), sight({ armed: 'disarming' }), 'wait'],
-  ['each LRM has to let go', row({ haAsked: true }), sight({ armed: 'disarmed', holding: ['pve2'] }), 'wait'],
-  ['a view without quorum proves nothing', row({ haAsked: true }), sight({ ...released, trusted: false }), 'wait'],
-  ['a request that was lost is made again', row({ haAsked: true, askedAt: NOW }), sight(after(31_000)), 'disarm-ha'],
-  ['it is disarmed', row({ haAsked: true }), sight(released), 'settle'],
-  ['HA never lets go', row({ haAsked: true }), sight({ armed: 'disarming', ...after(901_000) }), 'turn-back'],
-  ['it stays as it is', row({ haAsked: true, settledAt: NOW }), sight(released), 'wait'],
-  ['nothing is begun without quorum', row(), sight({ trusted: false }), 'turn-back not-trusted'],
-  ['nothing while HA moves', row(), sight({ busy: 'HA is busy.' }), 'turn-back ha-transition'],
-  ['an old HA', row(), sight({ armed: 'unknown' }), 'turn-back too-old'],
-  ['nothing to disarm', row(), sight({ armed: 'standby', services: [], holding: [] }), 'turn-back nothing-to-disarm'],
-  ['without services an LRM still holds', row(), sight({ armed: 'standby', services: [] }), 'disarm-ha'],
-  ['an old HA that still holds', row(), sight({ armed: 'unknown', services: [] }), 'turn-back not-released'],
+const TABLE: readonly [string, DisarmRow, DisarmObservation, DisarmStep['do'] | string][] = [
+  ['HA is asked to let go', row(), observation(), 'disarm-ha'],
+  ['what a person has disarmed is not taken over', row(), observation(released), 'settle'],
+  ['the LRMs are awaited after a person’s request, too', row(), observation({ armed: 'disarming' }), 'wait'],
+  ['what another feature has disarmed is joined', row(), observation({ ...released, owners: [PVE2] }), 'disarm-ha'],
+  ['it is waited for', row({ haAsked: true, askedAt: NOW }), observation({ armed: 'disarming' }), 'wait'],
+  ['each LRM has to let go', row({ haAsked: true }), observation({ armed: 'disarmed', holding: ['pve2'] }), 'wait'],
+  [
+    'a view without quorum proves nothing',
+    row({ haAsked: true }),
+    observation({ ...released, trusted: false }),
+    'wait',
+  ],
+  [
+    'a request that was lost is made again',
+    row({ haAsked: true, askedAt: NOW }),
+    observation(after(31_000)),
+    'disarm-ha',
+  ],
+  ['it is disarmed', row({ haAsked: true }), observation(released), 'settle'],
+  ['HA never lets go', row({ haAsked: true }), observation({ armed: 'disarming', ...after(901_000) }), 'turn-back'],
+  ['it stays as it is', row({ haAsked: true, settledAt: NOW }), observation(released), 'wait'],
+  ['nothing is begun without quorum', row(), observation({ trusted: false }), 'turn-back not-trusted'],
+  ['nothing while HA moves', row(), observation({ busy: 'HA is busy.' }), 'turn-back ha-transition'],
+  ['an old HA', row(), observation({ armed: 'unknown' }), 'turn-back too-old'],
+  [
+    'nothing to disarm',
+    row(),
+    observation({ armed: 'standby', services: [], holding: [] }),
+    'turn-back nothing-to-disarm',
+  ],
+  ['without services an LRM still holds', row(), observation({ armed: 'standby', services: [] }), 'disarm-ha'],
+  ['an old HA that still holds', row(), observation({ armed: 'unknown', services: [] }), 'turn-back not-released'],
 
-  ['for good: HA first', good(), sight(looked()), 'disarm-ha'],
-  ['for good: a look before anything', good({ haAsked: true }), sight(released), 'look'],
+  ['for good: HA first', good(), observation(looked()), 'disarm-ha'],
+  ['for good: a look before anything', good({ haAsked: true }), observation(released), 'look'],
   [
     'for good: an old look is none',
     good({ haAsked: true }),
-    sight({ ...released, ...looked(inside(), 16_000) }),
+    observation({ ...released, ...looked(inside(), 16_000) }),
     'look',
   ],
-  ['for good: clients', good({ haAsked: true }), sight({ ...released, ...looked(inside({ marker: true })) }), 'wait'],
-  ['for good: masked first', good({ haAsked: true }), sight({ ...released, ...looked() }), 'act mask-mux'],
+  [
+    'for good: clients',
+    good({ haAsked: true }),
+    observation({ ...released, ...looked(inside({ marker: true })) }),
+    'wait',
+  ],
+  ['for good: masked first', good({ haAsked: true }), observation({ ...released, ...looked() }), 'act mask-mux'],
   [
     'for good: then stopped',
     good({ haAsked: true, muxTouched: true }),
-    sight({ ...released, ...looked(inside({ units: masked(77) })) }),
+    observation({ ...released, ...looked(inside({ units: masked(77) })) }),
     'act stop-mux',
   ],
   [
     'for good: then softdog goes',
     good({ haAsked: true, muxTouched: true }),
-    sight({ ...released, ...looked(inside(softdogLeft)) }),
+    observation({ ...released, ...looked(inside(softdogLeft)) }),
     'act unload-softdog',
   ],
   [
     'for good: closed and gone',
     good({ haAsked: true, muxTouched: true }),
-    sight({ ...released, ...looked(inside(closed)) }),
+    observation({ ...released, ...looked(inside(closed)) }),
     'settle',
   ],
-  ['for good without HA in use', good(), sight({ armed: 'standby', services: [], ...looked() }), 'act mask-mux'],
+  ['for good without HA in use', good(), observation({ armed: 'standby', services: [], ...looked() }), 'act mask-mux'],
   [
     'for good before 9.2 without HA in use',
     good(),
-    sight({ armed: 'unknown', services: [], ...looked() }),
+    observation({ armed: 'unknown', services: [], ...looked() }),
     'act mask-mux',
   ],
-  ['for good: not reached', good(), sight({ reached: false }), 'turn-back no-inside'],
-  ['for good: quorum', good(), sight({ costsQuorum: true, ...looked() }), 'turn-back quorum-cost'],
-  ['for good: quorum is accepted', good({ acceptsQuorumLoss: true }), sight({ costsQuorum: true }), 'disarm-ha'],
+  ['for good: not reached', good(), observation({ reached: false }), 'turn-back no-inside'],
+  ['for good: quorum', good(), observation({ costsQuorum: true, ...looked() }), 'turn-back quorum-cost'],
+  ['for good: quorum is accepted', good({ acceptsQuorumLoss: true }), observation({ costsQuorum: true }), 'disarm-ha'],
   [
     'for good: a device that cannot be stopped',
     good(),
-    sight(looked(inside({ devices: [{ name: 'watchdog0', state: 'active', nowayout: true }] }))),
+    observation(looked(inside({ devices: [{ name: 'watchdog0', state: 'active', nowayout: true }] }))),
     'turn-back nowayout',
   ],
-  ['for good: a device that is not reported', good(), sight(looked(inside({ devices: [] }))), 'turn-back nowayout'],
+  [
+    'for good: a device that is not reported',
+    good(),
+    observation(looked(inside({ devices: [] }))),
+    'turn-back nowayout',
+  ],
   [
     'for good: held by another',
     good(),
-    sight(looked(inside({ holders: [{ device: '/dev/watchdog0', pid: 1, command: 'systemd' }] }))),
+    observation(looked(inside({ holders: [{ device: '/dev/watchdog0', pid: 1, command: 'systemd' }] }))),
     'turn-back device-held',
   ],
-  ['for good: not root', good(), sight(looked(inside({ root: false }))), 'turn-back not-root'],
+  ['for good: not root', good(), observation(looked(inside({ root: false }))), 'turn-back not-root'],
 
-  ['armed again: HA is asked', row({ goal: 'armed', haAsked: true }), sight(released), 'arm-ha'],
-  ['armed again: asked blindly, too', row({ goal: 'armed', haAsked: true }), sight({ trusted: false }), 'arm-ha'],
-  ['armed again: not at once again', row({ goal: 'armed', haAsked: true, askedAt: NOW }), sight(released), 'wait'],
-  ['armed again: it is', row({ goal: 'armed', haAsked: true, askedAt: NOW }), sight(), 'forget'],
+  ['armed again: HA is asked', row({ goal: 'armed', haAsked: true }), observation(released), 'arm-ha'],
+  ['armed again: asked blindly, too', row({ goal: 'armed', haAsked: true }), observation({ trusted: false }), 'arm-ha'],
+  [
+    'armed again: not at once again',
+    row({ goal: 'armed', haAsked: true, askedAt: NOW }),
+    observation(released),
+    'wait',
+  ],
+  ['armed again: it is', row({ goal: 'armed', haAsked: true, askedAt: NOW }), observation(), 'forget'],
   [
     'armed again: others want it so',
     row({ goal: 'armed', haAsked: true }),
-    sight({ ...released, owners: [PVE2] }),
+    observation({ ...released, owners: [PVE2] }),
     'forget',
   ],
-  ['armed again: nothing was done', row({ goal: 'armed' }), sight(), 'forget'],
-  ['armed again: first the mux', good({ goal: 'armed', haAsked: true, muxTouched: true }), sight(released), 'look'],
+  ['armed again: nothing was done', row({ goal: 'armed' }), observation(), 'forget'],
+  [
+    'armed again: first the mux',
+    good({ goal: 'armed', haAsked: true, muxTouched: true }),
+    observation(released),
+    'look',
+  ],
   [
     'armed again: unmasked',
     good({ goal: 'armed', haAsked: true, muxTouched: true }),
-    sight({ ...released, ...looked(inside(closed)) }),
+    observation({ ...released, ...looked(inside(closed)) }),
     'act unmask-mux',
   ],
   [
     'armed again: started',
     good({ goal: 'armed', haAsked: true, muxTouched: true }),
-    sight({ ...released, ...looked(inside({ ...closed, units: {} })) }),
+    observation({ ...released, ...looked(inside({ ...closed, units: {} })) }),
     'act start-mux',
   ],
 ]
 
-const shown = (step: Step) =>
+const shown = (step: DisarmStep) =>
   step.do === 'act' ? `act ${step.act}` : step.do === 'turn-back' ? `turn-back ${step.code}` : step.do
 
 describe('the next step', () => {
@@ -126,7 +161,7 @@ describe('the next step', () => {
   })
 
   it('the refusal lists the manual commands if HA cannot be disarmed through the API', () => {
-    const no = refusal(row(), sight({ armed: 'unknown', services: ['vm:100', 'ct:101'] }))
+    const no = checkDisarm(row(), observation({ armed: 'unknown', services: ['vm:100', 'ct:101'] }))
     expect(no?.sentence).toContain('ha-manager set vm:100 --state ignored; ha-manager set ct:101 --state ignored')
   })
 })
@@ -160,7 +195,7 @@ const facts = fc.record({
     }),
   }),
 })
-const anySight = fc.record(
+const anyObservation = fc.record(
   {
     now: at,
     trusted: fc.boolean(),
@@ -179,7 +214,7 @@ const anySight = fc.record(
     owners: fc.constantFrom([], [PVE2]),
   },
   { requiredKeys: ['now', 'trusted', 'armed', 'services', 'holding', 'known', 'online', 'reached', 'owners'] },
-) as fc.Arbitrary<Sight>
+) as fc.Arbitrary<DisarmObservation>
 const anyRow = fc
   .record({
     goal: fc.constantFrom('disarmed', 'armed'),
@@ -196,11 +231,11 @@ const anyRow = fc
 /** The state in which watchdog-mux is about to be stopped. Each case changes a few fields. */
 const READY = {
   row: good({ haAsked: true, muxTouched: true }),
-  sight: sight({ ...released, ...looked(inside({ units: masked(77) })) }),
+  observation: observation({ ...released, ...looked(inside({ units: masked(77) })) }),
 }
 const nearly = fc
-  .tuple(anyRow, anySight, fc.array(fc.nat(23), { maxLength: 3 }), facts)
-  .map(([otherRow, otherSight, picks, otherFacts]) => {
+  .tuple(anyRow, anyObservation, fc.array(fc.nat(23), { maxLength: 3 }), facts)
+  .map(([otherRow, otherObservation, picks, otherFacts]) => {
     const one = <T extends object>(base: T, other: T, first: number): T => {
       const entries = Object.keys(base).map((key, index) => {
         const name = key as keyof T
@@ -212,7 +247,11 @@ const nearly = fc
     const some = { goal, forGood, acceptsQuorumLoss, haAsked }
     const changed = one<Partial<DisarmRow>>(some, otherRow, 0)
     const within = one(inside({ units: masked(77) }), otherFacts as ReturnType<typeof inside>, 16)
-    const seen = one({ ...READY.sight, ...looked(within) }, { busy: undefined, ...otherSight } as Sight, 4)
+    const seen = one(
+      { ...READY.observation, ...looked(within) },
+      { busy: undefined, ...otherObservation } as DisarmObservation,
+      4,
+    )
     return [{ ...READY.row, ...changed }, picks.includes(15) ? { ...seen, busy: 'HA is busy.' } : seen] as const
   })
 
@@ -249,7 +288,7 @@ describe('for any observation', () => {
 
   it('HA is disarmed only with quorum, while it is idle, and for a request that says how long', () => {
     fc.assert(
-      fc.property(anyRow, anySight, (given, seen) => {
+      fc.property(anyRow, anyObservation, (given, seen) => {
         if (nextStep(given, seen).do !== 'disarm-ha') return
         expect(seen.trusted).toBe(true)
         expect(seen.busy).toBeUndefined()
@@ -261,11 +300,11 @@ describe('for any observation', () => {
 
   it('a temporary disarm never touches watchdog-mux, and is undone at its deadline', () => {
     fc.assert(
-      fc.property(anyRow, anySight, (given, seen) => {
+      fc.property(anyRow, anyObservation, (given, seen) => {
         if (given.forGood || given.muxTouched) return
         expect(nextStep(given, seen).do).not.toBe('act')
         const late = { ...seen, now: later(NOW, 7_200_000) }
-        const due = turned(given, late)
+        const due = rearmIfExpired(given, late)
         expect(due.goal).toBe('armed')
         expect(['arm-ha', 'wait', 'forget']).toContain(nextStep(due, late).do)
       }),
@@ -275,7 +314,7 @@ describe('for any observation', () => {
 
   it('arming never disarms anything, and its row is deleted only once the watchdog is armed', () => {
     fc.assert(
-      fc.property(anyRow, anySight, (given, seen) => {
+      fc.property(anyRow, anyObservation, (given, seen) => {
         if (given.goal !== 'armed') return
         const step = nextStep(given, seen)
         expect(['arm-ha', 'wait', 'look', 'forget', 'act']).toContain(step.do)
@@ -293,12 +332,14 @@ describe('for any observation', () => {
 describe('a disarm request from an earlier boot', () => {
   const boot = (wallMs: number) => ({ wallMs, bootId: 'next', monoMs: 5 })
   it('a disarm request keeps its wall-clock deadline across a reboot', () => {
-    const kept = adopted(row(), boot(NOW.wallMs + 3_600_000))
+    const kept = adoptDisarmRow(row(), boot(NOW.wallMs + 3_600_000))
     expect(kept.rearmAt).toEqual({ wallMs: NOW.wallMs + 7_200_000, bootId: 'next', monoMs: 3_600_005 })
-    expect(turned(kept, { now: kept.rearmAt! }).goal).toBe('armed')
+    expect(rearmIfExpired(kept, { now: kept.rearmAt! }).goal).toBe('armed')
   })
   it('after a reboot, a disarm request ends at once if it is overdue, and within its duration if the clock starts in 1970', () => {
-    expect(turned(adopted(row(), boot(NOW.wallMs + 1e9)), { now: boot(NOW.wallMs + 1e9) }).goal).toBe('armed')
-    expect(adopted(row(), boot(0)).rearmAt?.monoMs).toBe(7_200_005)
+    expect(rearmIfExpired(adoptDisarmRow(row(), boot(NOW.wallMs + 1e9)), { now: boot(NOW.wallMs + 1e9) }).goal).toBe(
+      'armed',
+    )
+    expect(adoptDisarmRow(row(), boot(0)).rearmAt?.monoMs).toBe(7_200_005)
   })
 })

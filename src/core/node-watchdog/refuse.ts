@@ -1,66 +1,74 @@
 import type { Hold } from '../codes.ts'
-import { list, spell } from '../phrase.ts'
+import { durationText, list } from '../phrase.ts'
 import type { DisarmRow } from '../state/features/disarm.ts'
 import { LRM_IDLE_MS } from './holding.ts'
-import type { InsideFacts } from './inside.ts'
+import type { NodeWatchdogFacts } from './inside.ts'
 import { isMux } from './inside.ts'
-import type { DisarmRefusal, Sight } from './types.ts'
+import type { DisarmObservation, DisarmRefusal } from './types.ts'
 
-type Request = Pick<DisarmRow, 'cluster' | 'node' | 'forGood' | 'acceptsQuorumLoss'>
+type DisarmTarget = Pick<DisarmRow, 'cluster' | 'node' | 'forGood' | 'acceptsQuorumLoss'>
 
 /** Reports whether HA could fence a node and therefore has to be disarmed. */
-export function needsHa({ armed, services }: Sight): boolean {
+export function needsHaDisarm({ armed, services }: DisarmObservation): boolean {
   return armed === 'armed' || armed === 'disarming' || services.length > 0
 }
 
 /** Reports whether HA is disarmed, or on its way there, without any feature of the watchdog having asked for it. */
-export function isDisarmedByPerson({ armed, owners }: Sight): boolean {
+export function isDisarmedByPerson({ armed, owners }: DisarmObservation): boolean {
   return (armed === 'disarmed' || armed === 'disarming') && !owners.some(({ undoes }) => undoes)
 }
 
 /** Returns the reason to refuse disarming. It is checked at the start, and again while nothing has been changed yet. */
-export function refusal(request: Request, sight: Sight): Hold<DisarmRefusal> | undefined {
+export function checkDisarm(request: DisarmTarget, observation: DisarmObservation): Hold<DisarmRefusal> | undefined {
   const { node, cluster } = request
-  if (!sight.trusted) {
-    return no(
+  if (!observation.trusted) {
+    return disarmRefusal(
       'not-trusted',
       `Cannot disarm: no node with quorum has recently reported the status of cluster ${cluster}.`,
     )
   }
-  if (!sight.known) return no('no-such-node', `Cluster ${cluster} has no node called ${node}.`)
-  if (sight.busy !== undefined) return no('ha-transition', `${sight.busy} Try again when HA has finished.`)
-  if (sight.armed === 'unknown' && sight.services.length > 0) return tooOld(sight.services)
-  if (request.forGood) return refusalForGood(request, sight)
-  if (needsHa(sight) || sight.armed === 'disarmed') return undefined
-  if (sight.holding.length > 0) return sight.armed === 'unknown' ? stillHeld(cluster, sight) : undefined
+  if (!observation.known) return disarmRefusal('no-such-node', `Cluster ${cluster} has no node called ${node}.`)
+  if (observation.busy !== undefined)
+    return disarmRefusal('ha-transition', `${observation.busy} Try again when HA has finished.`)
+  if (observation.armed === 'unknown' && observation.services.length > 0) return haTooOldRefusal(observation.services)
+  if (request.forGood) return checkPermanentDisarm(request, observation)
+  if (needsHaDisarm(observation) || observation.armed === 'disarmed') return undefined
+  if (observation.holding.length > 0)
+    return observation.armed === 'unknown' ? stillHeldRefusal(cluster, observation) : undefined
   const sentence = `HA in cluster ${cluster} manages no services, so no node fences itself and there is nothing to disarm.`
-  return no('nothing-to-disarm', sentence)
+  return disarmRefusal('nothing-to-disarm', sentence)
 }
 
-function refusalForGood(request: Request, sight: Sight): Hold<DisarmRefusal> | undefined {
+function checkPermanentDisarm(request: DisarmTarget, observation: DisarmObservation): Hold<DisarmRefusal> | undefined {
   const { node } = request
-  if (!sight.reached) {
-    return no('no-inside', `Stopping watchdog-mux on ${node} permanently requires SSH. Configure ssh for its cluster.`)
+  if (!observation.reached) {
+    return disarmRefusal(
+      'no-inside',
+      `Stopping watchdog-mux on ${node} permanently requires SSH. Configure ssh for its cluster.`,
+    )
   }
-  if (!sight.online) return no('node-away', `${node} is offline in cluster ${request.cluster}.`)
-  if (sight.costsQuorum !== false && !request.acceptsQuorumLoss) {
-    const would = sight.costsQuorum ? 'would' : 'might'
+  if (!observation.online) return disarmRefusal('node-away', `${node} is offline in cluster ${request.cluster}.`)
+  if (observation.costsQuorum !== false && !request.acceptsQuorumLoss) {
+    const would = observation.costsQuorum ? 'would' : 'might'
     const sentence = `The cluster ${would} lose quorum if ${node} were reset by accident. Nothing was changed. Use --accept-quorum-loss to proceed anyway.`
-    return no('quorum-cost', sentence)
+    return disarmRefusal('quorum-cost', sentence)
   }
-  return sight.inside?.ok === true ? insideRefusal(node, sight.inside.facts) : undefined
+  return observation.inside?.ok === true ? checkMuxCanStop(node, observation.inside.facts) : undefined
 }
 
 /**
  * Returns the reason not to stop watchdog-mux, based on an inspection of the node. Connected clients only cause a wait.
  */
-export function insideRefusal(node: string, facts: InsideFacts): Hold<DisarmRefusal> | undefined {
+export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<DisarmRefusal> | undefined {
   if (!facts.root)
-    return no('not-root', `The SSH user on ${node} is not root and cannot see which process holds the watchdog device.`)
+    return disarmRefusal(
+      'not-root',
+      `The SSH user on ${node} is not root and cannot see which process holds the watchdog device.`,
+    )
   const foreign = facts.holders.find((holder) => !isMux(holder))
   if (foreign !== undefined) {
     const sentence = `${foreign.command} (PID ${foreign.pid}) also holds ${foreign.device} on ${node}, so the device would keep running.`
-    return no('device-held', sentence)
+    return disarmRefusal('device-held', sentence)
   }
   if (facts.holders.length === 0) return undefined
   const unstoppable = facts.devices.filter(({ state, nowayout }) => state !== 'inactive' && nowayout !== false)
@@ -69,33 +77,33 @@ export function insideRefusal(node: string, facts: InsideFacts): Hold<DisarmRefu
     const sentence = sure
       ? `The watchdog device of ${node} cannot be stopped once it runs (nowayout): stopping watchdog-mux would reset the node.`
       : `It is unknown whether the watchdog device of ${node} can be stopped: stopping watchdog-mux might reset the node.`
-    return no('nowayout', sentence)
+    return disarmRefusal('nowayout', sentence)
   }
   return undefined
 }
 
 /** HA no longer manages any service, and the LRM's idle timeout cannot be shortened. */
-function stillHeld(cluster: string, { holding }: Sight): Hold<DisarmRefusal> {
+function stillHeldRefusal(cluster: string, { holding }: DisarmObservation): Hold<DisarmRefusal> {
   const hold = holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'
   const sentence =
     `HA in cluster ${cluster} no longer manages any service, but ${list(holding)} still ${hold}: an LRM releases it after ` +
-    `${spell(LRM_IDLE_MS)} without a service. Until then, losing quorum resets the node. Try again before you start work.`
-  return no('not-released', sentence)
+    `${durationText(LRM_IDLE_MS)} without a service. Until then, losing quorum resets the node. Try again before you start work.`
+  return disarmRefusal('not-released', sentence)
 }
 
 /**
  * Explains the documented procedure before pve-ha-manager 5.1.3: the manager drops ignored services, and an LRM without
  * services becomes idle.
  */
-function tooOld(services: readonly string[]): Hold<DisarmRefusal> {
+function haTooOldRefusal(services: readonly string[]): Hold<DisarmRefusal> {
   const commands = services.map((sid) => `ha-manager set ${sid} --state ignored`)
   const sentence =
     'HA before pve-ha-manager 5.1.3 (Proxmox VE 9.2) cannot be disarmed through the API. Run on any node: ' +
     `${commands.join('; ')}. Each LRM releases its watchdog about 10 min later and logs "watchdog closed (disabled)". ` +
     `To arm HA again, set ${list(services)} back to started.`
-  return no('too-old', sentence)
+  return disarmRefusal('too-old', sentence)
 }
 
-function no(code: DisarmRefusal, sentence: string): Hold<DisarmRefusal> {
+function disarmRefusal(code: DisarmRefusal, sentence: string): Hold<DisarmRefusal> {
   return { code, sentence }
 }

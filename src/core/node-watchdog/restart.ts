@@ -6,7 +6,7 @@ import { later } from '../time.ts'
  * Converts a row from an earlier boot. The deadline follows the wall clock but is capped at the original duration, so
  * that a wrong clock cannot leave HA disarmed for years.
  */
-export function adopted(row: DisarmRow, now: At): DisarmRow {
+export function adoptDisarmRow(row: DisarmRow, now: At): DisarmRow {
   const { rearmAt, forMs = 0 } = row
   const moved = { ...row, since: row.since.bootId === now.bootId ? row.since : now }
   if (rearmAt === undefined || rearmAt.bootId === now.bootId) return moved

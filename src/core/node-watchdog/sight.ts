@@ -1,22 +1,22 @@
 import { haTransition } from '../cluster/ha-transition.ts'
 import type { ClusterModel } from '../cluster/model-types.ts'
 import type { At } from '../time.ts'
-import { holdingNodes } from './holding.ts'
-import type { Inside, Sight } from './types.ts'
+import { nodesHoldingWatchdog } from './holding.ts'
+import type { DisarmObservation, NodeInspection } from './types.ts'
 
-export type SightParts = {
+export type DisarmObservationParts = {
   readonly node: string
   readonly now: At
   readonly reached: boolean
-  readonly inside?: Inside
-  readonly owners: Sight['owners']
+  readonly inside?: NodeInspection
+  readonly owners: DisarmObservation['owners']
 }
 
 /** Extracts from the cluster model the facts needed to arm or disarm one node. */
-export function sightOf(model: ClusterModel | undefined, parts: SightParts): Sight {
+export function observeForDisarm(model: ClusterModel | undefined, parts: DisarmObservationParts): DisarmObservation {
   const { node, now, reached, owners, inside } = parts
   const rest = { now, reached, owners, inside }
-  if (model === undefined) return { ...BLIND, ...rest }
+  if (model === undefined) return { ...UNKNOWN_CLUSTER, ...rest }
   const ha = model.ha?.fresh === true ? model.ha.value : undefined
   const here = model.nodes.find(({ name }) => name === node)
   const online = model.nodes.filter((each) => each.online === true).map(({ name }) => name)
@@ -32,7 +32,7 @@ export function sightOf(model: ClusterModel | undefined, parts: SightParts): Sig
     trusted: model.trusted && ha !== undefined,
     armed: ha?.armed ?? 'unknown',
     services: (ha?.services ?? []).filter(({ state }) => state !== 'ignored').map(({ sid }) => sid),
-    holding: holdingNodes(model),
+    holding: nodesHoldingWatchdog(model),
     known: here !== undefined,
     online: online.includes(node),
     busy: arming === undefined ? moving : `HA is being armed again after ${arming.reason}.`,
@@ -40,11 +40,11 @@ export function sightOf(model: ClusterModel | undefined, parts: SightParts): Sig
   }
 }
 
-const BLIND = {
+const UNKNOWN_CLUSTER = {
   trusted: false,
   armed: 'unknown',
   services: [],
   holding: [],
   known: false,
   online: false,
-} as const satisfies Partial<Sight>
+} as const satisfies Partial<DisarmObservation>

@@ -1,10 +1,10 @@
-import type { Owner } from '../actions/shared-settings.ts'
+import type { SettingOwner } from '../actions/shared-settings.ts'
 import type { Failure, Result } from '../result.ts'
 import type { At } from '../time.ts'
-import type { InsideFacts } from './inside.ts'
+import type { NodeWatchdogFacts } from './inside.ts'
 
 /** The latest observations, from which the next step is decided. */
-export type Sight = {
+export type DisarmObservation = {
   readonly now: At
   /** Whether there is a fresh view from a node with quorum. */
   readonly trusted: boolean
@@ -23,18 +23,18 @@ export type Sight = {
   readonly costsQuorum?: boolean
   /** Whether the node can be inspected over SSH. */
   readonly reached: boolean
-  readonly inside?: Inside
+  readonly inside?: NodeInspection
   /** The other features and disarm requests that also keep HA disarmed. */
-  readonly owners: readonly Owner[]
+  readonly owners: readonly SettingOwner[]
 }
 
-export type Inside = Result<{ at: At; facts: InsideFacts }, Failure<{ at: At }>>
+export type NodeInspection = Result<{ at: At; facts: NodeWatchdogFacts }, Failure<{ at: At }>>
 
 /** The next step. Every step except `wait` and `look` changes the row, which is stored before the step runs. */
-export type Step =
+export type DisarmStep =
   | { readonly do: 'disarm-ha' }
   | { readonly do: 'arm-ha' }
-  | { readonly do: 'act'; readonly act: MuxAct; readonly sentence: string }
+  | { readonly do: 'act'; readonly act: MuxAction; readonly sentence: string }
   | { readonly do: 'look' }
   | { readonly do: 'wait'; readonly sentence: string }
   | { readonly do: 'settle'; readonly sentence: string }
@@ -43,7 +43,7 @@ export type Step =
   /** Deletes the row, because the watchdog is armed again. */
   | { readonly do: 'forget'; readonly sentence: string }
 
-export type MuxAct = 'mask-mux' | 'stop-mux' | 'unload-softdog' | 'unmask-mux' | 'start-mux'
+export type MuxAction = 'mask-mux' | 'stop-mux' | 'unload-softdog' | 'unmask-mux' | 'start-mux'
 
 export const DISARM_REFUSALS = {
   'no-such-node': 'The cluster has no node of this name.',

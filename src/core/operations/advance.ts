@@ -5,7 +5,7 @@ import type { State } from '../state/types.ts'
 import { reached } from '../time.ts'
 import { stepChecking } from './checking.ts'
 import { stepHolding } from './holding.ts'
-import { stepAllOff, toAllOn } from './turning-off.ts'
+import { startTurningOn, stepAllOff } from './turning-off.ts'
 import { stepAllOn } from './turning-on.ts'
 
 /** Advances each running power operation by one step. An operation created in this decision waits for the next one. */
@@ -13,7 +13,7 @@ export function advanceOperations(draft: Draft, before: State['intents']): void 
   for (const { id } of operationsIn(draft.state.intents)) {
     const operation = draft.state.intents[id]
     if (operation === undefined || before[id] === undefined) continue
-    advance(draft, overdue(draft, operation) ?? operation)
+    advance(draft, turnOnIfOverdue(draft, operation) ?? operation)
   }
 }
 
@@ -32,13 +32,13 @@ function advance(draft: Draft, operation: PowerOperation): void {
 }
 
 /** Starts turning the outlets on once `mustBeOnBy` has passed, regardless of what the operation is waiting for. */
-function overdue(draft: Draft, operation: PowerOperation): PowerOperation | undefined {
+function turnOnIfOverdue(draft: Draft, operation: PowerOperation): PowerOperation | undefined {
   if (operation.mustBeOnBy === undefined || (operation.barrier !== 'all-off' && operation.barrier !== 'holding'))
     return undefined
   if (!reached(operation.mustBeOnBy, draft.now)) {
     draft.wakeBy(operation.mustBeOnBy)
     return undefined
   }
-  toAllOn(draft, operation)
+  startTurningOn(draft, operation)
   return draft.state.intents[operation.id]
 }

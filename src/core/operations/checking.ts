@@ -9,8 +9,8 @@ import type { Draft } from '../state/draft.ts'
 import { OPERATION_NAMES, outletKey, outletList, type PowerOperation } from '../state/features/power.ts'
 import { recordOf } from '../state/initial.ts'
 import { later, reached } from '../time.ts'
-import { issue, putOperation, slowestMs } from './command.ts'
-import { lookIsFresh } from './last-look.ts'
+import { issueCommand, putOperation, slowestCommandMsOf } from './command.ts'
+import { ensureFreshFinalProbe } from './last-look.ts'
 
 /** The number of attempts to reach a device before falling back to the next level. */
 const IDENTIFY_TRIES = 3
@@ -23,12 +23,12 @@ const MAPPING_CHANGED = 'The configuration of its outlets has changed.'
 /** Runs the checks before power is cut: it identifies the devices, probes the host again and rechecks the guards. */
 export function stepChecking(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined)
-    return abandon(draft, operation, operation.aborted.code, operation.aborted.sentence)
+    return cancelOperation(draft, operation, operation.aborted.code, operation.aborted.sentence)
   if (subjectOf(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
-    return abandon(draft, operation, 'mapping-changed', MAPPING_CHANGED)
+    return cancelOperation(draft, operation, 'mapping-changed', MAPPING_CHANGED)
   }
   if (operation.finalProbe?.alive === true && !operation.verifiesMapping) {
-    return abandon(
+    return cancelOperation(
       draft,
       operation,
       'host-alive',
@@ -37,15 +37,20 @@ export function stepChecking(draft: Draft, operation: PowerOperation): void {
   }
   for (const [index, leg] of operation.legs.entries()) {
     if (leg.identityOk === false) {
-      return abandon(draft, operation, 'identity-mismatch', `${leg.ref.device} is not the device that was pinned.`)
+      return cancelOperation(
+        draft,
+        operation,
+        'identity-mismatch',
+        `${leg.ref.device} is not the device that was pinned.`,
+      )
     }
     if (leg.identityOk === true || leg.command !== undefined) continue
     if (leg.attempts >= IDENTIFY_TRIES) return giveUpLevel(draft, operation, leg.lastError?.sentence ?? 'no reply')
     if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) draft.wakeBy(leg.nextAt)
-    else issue(draft, operation, index, 'identify')
+    else issueCommand(draft, operation, index, 'identify')
   }
   const current = draft.state.intents[operation.id] as PowerOperation
-  if (current.legs.some(({ identityOk }) => identityOk !== true) || !lookIsFresh(draft, current)) return
+  if (current.legs.some(({ identityOk }) => identityOk !== true) || !ensureFreshFinalProbe(draft, current)) return
   decideToCut(draft, current)
 }
 
@@ -61,7 +66,7 @@ function decideToCut(draft: Draft, operation: PowerOperation): void {
       ...draft.state.outlets[key],
       personOffSince: draft.now,
     })
-    return abandon(
+    return cancelOperation(
       draft,
       operation,
       'switched-off-by-operator',
@@ -71,18 +76,24 @@ function decideToCut(draft: Draft, operation: PowerOperation): void {
   const unread = operation.legs.find(({ before }) => before === undefined || before.state === 'unknown')
   if (unread !== undefined) {
     const key = outletKey(unread.ref)
-    return abandon(draft, operation, 'power-device-unreachable', `The state of outlet ${key} cannot be read.`)
+    return cancelOperation(draft, operation, 'power-device-unreachable', `The state of outlet ${key} cannot be read.`)
   }
-  const refusals = guardsFor(draft, operation)
+  const refusals = blockingGuards(draft, operation)
   if (refusals.length > 0) {
     const guards = refusals.map(({ code }) => code)
-    return abandon(draft, operation, guards[0] as string, refusals.map(({ sentence }) => sentence).join(' '), guards)
+    return cancelOperation(
+      draft,
+      operation,
+      guards[0] as string,
+      refusals.map(({ sentence }) => sentence).join(' '),
+      guards,
+    )
   }
   beginCutting(draft, operation)
 }
 
 /** Returns the guards that block a power operation. They are rechecked before each OFF. */
-export function guardsFor(draft: Draft, operation: PowerOperation): Hold<GuardCode>[] {
+export function blockingGuards(draft: Draft, operation: PowerOperation): Hold<GuardCode>[] {
   const host = subjectOf(draft.state, operation.target)
   if (host?.mappingHash !== operation.mappingHash) return [{ code: 'mapping-suspect', sentence: MAPPING_CHANGED }]
   return refusalsFor(draft.state, host, operation.purpose, draft.now, operation)
@@ -92,7 +103,7 @@ export function guardsFor(draft: Draft, operation: PowerOperation): Hold<GuardCo
  * Counts the cycle and records the ON deadline in the same transaction, before the first command that leads to the OFF.
  */
 function beginCutting(draft: Draft, operation: PowerOperation): void {
-  const slowest = Math.max(...operation.legs.map((leg) => slowestMs(draft, leg)))
+  const slowest = Math.max(...operation.legs.map((leg) => slowestCommandMsOf(draft, leg)))
   const cycles = countCycle(draft, operation)
   const seen = draft.state.hostsNow[operation.target]
   if (seen !== undefined) {
@@ -157,7 +168,7 @@ function othersAlive(draft: Draft, operation: PowerOperation): string[] {
  * Cancels a power operation that has not cut any power, and ends its request. Recovery then decides again from fresh
  * probe results.
  */
-export function abandon(
+export function cancelOperation(
   draft: Draft,
   operation: PowerOperation,
   code: string,
@@ -184,7 +195,7 @@ export function abandon(
 
 /** Falls back to the next level when a device does not respond, or cancels the operation if there is none. */
 function giveUpLevel(draft: Draft, operation: PowerOperation, reason: string): void {
-  if (!fallBack(draft, operation, reason)) abandon(draft, operation, 'power-device-unreachable', reason)
+  if (!fallBack(draft, operation, reason)) cancelOperation(draft, operation, 'power-device-unreachable', reason)
 }
 
 /**

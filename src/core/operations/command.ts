@@ -28,7 +28,7 @@ export function putOperation(draft: Draft, operation: string, part: Partial<Powe
 }
 
 /** Records a command, which is sent after the commit. Each leg has at most one command in flight. */
-export function issue(
+export function issueCommand(
   draft: Draft,
   operation: PowerOperation,
   index: number,
@@ -55,7 +55,7 @@ export function issue(
 }
 
 /** Returns the longest time that one switching command can take on a leg's device, in milliseconds. */
-export function slowestMs(draft: Draft, leg: Leg): number {
+export function slowestCommandMsOf(draft: Draft, leg: Leg): number {
   return deviceOf(draft.state, leg.ref.device)?.slowestCommandMs ?? FALLBACK_SLOWEST_MS
 }
 

@@ -1,39 +1,43 @@
-import { spell } from '../phrase.ts'
-import { outletsAre } from '../power/arbiter.ts'
+import { durationText } from '../phrase.ts'
+import { outletSubjectPhrase } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
 import { outletKey, type PowerOperation } from '../state/features/power.ts'
 import { roundOf } from '../state/initial.ts'
 import { type At, later, reached } from '../time.ts'
-import { issue, putOperation } from './command.ts'
-import { onAgain, toAllOn, turnBack } from './turning-off.ts'
+import { issueCommand, putOperation } from './command.ts'
+import { abortAndRestorePower, abortReasonIfBackOn, startTurningOn } from './turning-off.ts'
 
 /**
  * The delays after the OFF at which the outlet mapping is checked. A host that still replies is not powered by that
  * outlet.
  */
-export const MAPPING_LOOKS_MS: readonly number[] = [10_000, 20_000]
+export const MAPPING_PROBE_DELAYS_MS: readonly number[] = [10_000, 20_000]
 
 /**
  * Handles an operation whose outlets are verified off. A cycle waits for its off time to pass; a requested OFF
  * finishes.
  */
 export function stepHolding(draft: Draft, operation: PowerOperation): void {
-  if (operation.aborted !== undefined) return turnBack(draft, operation)
-  if (operation.kind === 'off') return settleOff(draft, operation)
-  const aborted = onAgain(draft, operation)
-  if (aborted !== undefined) return turnBack(draft, { ...operation, aborted })
+  if (operation.aborted !== undefined) return abortAndRestorePower(draft, operation)
+  if (operation.kind === 'off') return finishRequestedOff(draft, operation)
+  const aborted = abortReasonIfBackOn(draft, operation)
+  if (aborted !== undefined) return abortAndRestorePower(draft, { ...operation, aborted })
   const end = holdEnd(draft, operation)
   if (reached(end, draft.now)) return endHold(draft, operation)
-  askAboutMapping(draft, operation)
+  probeForMapping(draft, operation)
   draft.wakeBy(end)
 }
 
 function endHold(draft: Draft, operation: PowerOperation): void {
-  draft.report('outlets-turning-on', `${outletsAre(operation)} being turned on after ${spell(operation.holdMs)}.`, {
-    host: operation.target,
-    intent: operation.id,
-  })
-  toAllOn(draft, operation)
+  draft.report(
+    'outlets-turning-on',
+    `${outletSubjectPhrase(operation)} being turned on after ${durationText(operation.holdMs)}.`,
+    {
+      host: operation.target,
+      intent: operation.id,
+    },
+  )
+  startTurningOn(draft, operation)
 }
 
 /**
@@ -50,15 +54,15 @@ export function holdEnd(draft: Draft, operation: PowerOperation): At {
   return byWall.monoMs < fromStart.monoMs ? byWall : fromStart
 }
 
-function askAboutMapping(draft: Draft, operation: PowerOperation): void {
-  const asked = operation.mappingProbes ?? MAPPING_LOOKS_MS.length
-  const wait = MAPPING_LOOKS_MS[asked]
+function probeForMapping(draft: Draft, operation: PowerOperation): void {
+  const asked = operation.mappingProbes ?? MAPPING_PROBE_DELAYS_MS.length
+  const wait = MAPPING_PROBE_DELAYS_MS[asked]
   if (wait === undefined || operation.allOffAt === undefined) return
   const at = later(operation.allOffAt, wait)
   if (!reached(at, draft.now)) return draft.wakeBy(at)
   putOperation(draft, operation.id, { mappingProbes: asked + 1 })
   draft.effect({ kind: 'probe', hosts: [operation.target, ...(operation.othersAlive ?? [])] })
-  const next = MAPPING_LOOKS_MS[asked + 1]
+  const next = MAPPING_PROBE_DELAYS_MS[asked + 1]
   if (next !== undefined) draft.wakeBy(later(operation.allOffAt, next))
 }
 
@@ -66,11 +70,11 @@ function askAboutMapping(draft: Draft, operation: PowerOperation): void {
  * Finishes an operator's OFF, which lasts as long as its request. The device's timer is disarmed first, because it
  * would turn the outlet back on.
  */
-function settleOff(draft: Draft, operation: PowerOperation): void {
+function finishRequestedOff(draft: Draft, operation: PowerOperation): void {
   for (const [index, leg] of operation.legs.entries()) {
     if (leg.timerArmed !== 'yes') continue
     if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) draft.wakeBy(leg.nextAt)
-    else issue(draft, operation, index, 'disarm')
+    else issueCommand(draft, operation, index, 'disarm')
   }
   const current = draft.state.intents[operation.id] as PowerOperation
   if (current.legs.some(({ timerArmed, command }) => timerArmed === 'yes' || command !== undefined)) return

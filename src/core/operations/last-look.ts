@@ -2,48 +2,48 @@ import { describe } from '../evidence/observe.ts'
 import { hostOf } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence } from '../state/features/evidence.ts'
-import { OFF_LEAVES_WITHIN_MS, type PowerOperation } from '../state/features/power.ts'
+import { OFF_SEND_DEADLINE_MS, type PowerOperation } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { type At, elapsedMs, later, reached } from '../time.ts'
-import { issue, putOperation, timerSeconds } from './command.ts'
+import { issueCommand, putOperation, timerSeconds } from './command.ts'
 
 /** The interval between probes of a host while its OFF is in flight. */
-const WATCH_EVERY_MS = 2_000
-const LAST_LOOK = 'last look: '
+const PROBE_INTERVAL_MS = 2_000
+const FINAL_PROBE_PREFIX = 'last look: '
 
 /**
  * Returns how long a final probe or an operator's request justifies sending an OFF. The policy overrides this only for
  * devices that run on a different clock.
  */
 function freshMs({ state }: Draft): number {
-  return state.policy.offLeavesWithinMs ?? OFF_LEAVES_WITHIN_MS
+  return state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS
 }
 
 /**
  * Reports whether the final probe is fresh enough for an OFF, and repeats it if not. Both clocks are checked, because
  * the monotonic clock stops during a suspend, and a jump of the wall clock costs only one more probe.
  */
-export function lookIsFresh(draft: Draft, operation: PowerOperation): boolean {
+export function ensureFreshFinalProbe(draft: Draft, operation: PowerOperation): boolean {
   const look = operation.finalProbe
   if (look === undefined) return true
   const { answeredAt } = look
-  if (answeredAt === undefined) return waitForLook(draft, operation, look.askedAt)
+  if (answeredAt === undefined) return waitForFinalProbe(draft, operation, look.askedAt)
   const wallMs = draft.now.wallMs - answeredAt.wallMs
   const isFresh = elapsedMs(answeredAt, draft.now) < freshMs(draft) && wallMs < freshMs(draft)
   if (isFresh && look.spent !== true && answeredAt.bootId === draft.now.bootId) return true
-  lookAgain(draft, operation)
+  repeatFinalProbe(draft, operation)
   return false
 }
 
 /** Waits for the result of the final probe, and repeats the probe if none arrives. */
-function waitForLook(draft: Draft, operation: PowerOperation, askedAt: At): false {
+function waitForFinalProbe(draft: Draft, operation: PowerOperation, askedAt: At): false {
   const again = later(askedAt, 2 * draft.state.policy.intervalMs)
-  if (reached(again, draft.now)) lookAgain(draft, operation)
+  if (reached(again, draft.now)) repeatFinalProbe(draft, operation)
   else draft.wakeBy(again)
   return false
 }
 
-function lookAgain(draft: Draft, operation: PowerOperation): void {
+function repeatFinalProbe(draft: Draft, operation: PowerOperation): void {
   putOperation(draft, operation.id, { finalProbe: { askedAt: draft.now } })
   draft.effect({ kind: 'probe', hosts: [operation.target] })
 }
@@ -55,44 +55,48 @@ export function issueOff(draft: Draft, operation: PowerOperation, index: number)
   const from = operation.finalProbe?.answeredAt ?? draft.now
   const hasTimer = operation.kind === 'cycle' && operation.legs[index]?.deviceTimerAt !== undefined
   const timer = hasTimer ? { armSeconds: timerSeconds(operation) } : {}
-  issue(draft, operation, index, 'off', { sendBefore: later(from, freshMs(draft)), ...timer })
+  issueCommand(draft, operation, index, 'off', { sendBefore: later(from, freshMs(draft)), ...timer })
 }
 
 /**
  * Reports whether a reply from the host cancels the operation, which is the case if it began because the host seemed
  * dead.
  */
-const endsByLife = ({ finalProbe, verifiesMapping }: PowerOperation): boolean =>
+const isCancelledByReply = ({ finalProbe, verifiesMapping }: PowerOperation): boolean =>
   finalProbe !== undefined && verifiesMapping !== true
 
 /** Keeps probing the host while an OFF is in flight, which can take a minute. A reply cancels the operation. */
-export function watchForLife(draft: Draft, operation: PowerOperation): void {
+export function keepProbingDuringOff(draft: Draft, operation: PowerOperation): void {
   const look = operation.finalProbe
-  if (look === undefined || !endsByLife(operation)) return
+  if (look === undefined || !isCancelledByReply(operation)) return
   if (!operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined)) return
-  if (look.answeredAt === undefined) return void waitForLook(draft, operation, look.askedAt)
-  const again = later(look.answeredAt, WATCH_EVERY_MS)
-  if (reached(again, draft.now)) lookAgain(draft, operation)
+  if (look.answeredAt === undefined) return void waitForFinalProbe(draft, operation, look.askedAt)
+  const again = later(look.answeredAt, PROBE_INTERVAL_MS)
+  if (reached(again, draft.now)) repeatFinalProbe(draft, operation)
   else draft.wakeBy(again)
 }
 
 /** Applies fresh probe results to a power operation that is about to cut power or has just begun to. */
-export function takeLook(draft: Draft, operation: PowerOperation, answers: readonly Evidence[] | undefined): void {
+export function applyProbeResults(
+  draft: Draft,
+  operation: PowerOperation,
+  answers: readonly Evidence[] | undefined,
+): void {
   const look = operation.finalProbe
   const host = hostOf(draft.state, operation.target)
   if (look === undefined || host === undefined || answers === undefined) return
   const fresh = answers.filter(({ sentAt }) => reached(look.askedAt, sentAt))
-  if (operation.barrier === 'checking') return takeLastLook(draft, operation, host, fresh)
+  if (operation.barrier === 'checking') return recordFinalProbe(draft, operation, host, fresh)
   const before = fresh.filter(({ sentAt }) => operation.allOffAt === undefined || !reached(operation.allOffAt, sentAt))
-  const life = before.filter((each) => isLife(operation, host, each))
-  if (endsByLife(operation) && life.length > 0 && operation.aborted === undefined) {
+  const life = before.filter((each) => provesAlive(operation, host, each))
+  if (isCancelledByReply(operation) && life.length > 0 && operation.aborted === undefined) {
     const sentence = `${operation.target} came back to life before it was off (${describe(life)}).`
     return putOperation(draft, operation.id, { aborted: { code: 'host-alive', sentence } })
   }
-  if (operation.barrier === 'all-off') takeLastLook(draft, operation, host, fresh)
+  if (operation.barrier === 'all-off') recordFinalProbe(draft, operation, host, fresh)
 }
 
-function takeLastLook(draft: Draft, operation: PowerOperation, host: HostPolicy, fresh: readonly Evidence[]): void {
+function recordFinalProbe(draft: Draft, operation: PowerOperation, host: HostPolicy, fresh: readonly Evidence[]): void {
   const look = operation.finalProbe
   if (look === undefined || look.answeredAt !== undefined) return
   const complete = host.channels.every(
@@ -104,15 +108,18 @@ function takeLastLook(draft: Draft, operation: PowerOperation, host: HostPolicy,
     const sentence = `The probe ${broken.channel} is not working: ${broken.detail}.`
     return putOperation(draft, operation.id, { aborted: { code: 'evidence-missing', sentence } })
   }
-  const alive = fresh.some((each) => isLife(operation, host, each))
+  const alive = fresh.some((each) => provesAlive(operation, host, each))
   putOperation(draft, operation.id, {
-    finalProbe: { ...look, answeredAt: newest(fresh), alive, sentence: describe(fresh) },
-    basis: [...operation.basis.filter((each) => !each.startsWith(LAST_LOOK)), `${LAST_LOOK}${describe(fresh)}`],
+    finalProbe: { ...look, answeredAt: lastReceivedAt(fresh), alive, sentence: describe(fresh) },
+    basis: [
+      ...operation.basis.filter((each) => !each.startsWith(FINAL_PROBE_PREFIX)),
+      `${FINAL_PROBE_PREFIX}${describe(fresh)}`,
+    ],
   })
 }
 
 /** Returns when the last result was received, which may be earlier than when it is processed. */
-function newest(answers: readonly Evidence[]): At {
+function lastReceivedAt(answers: readonly Evidence[]): At {
   return answers.reduce(
     (latest, { receivedAt }) => (reached(latest, receivedAt) ? receivedAt : latest),
     (answers[0] as Evidence).receivedAt,
@@ -123,7 +130,7 @@ function newest(answers: readonly Evidence[]): At {
  * Reports whether a result proves the host alive. Only userland replies count if wedged hosts are cycled, or during an
  * update, because a hung reboot often still answers pings.
  */
-function isLife({ purpose }: PowerOperation, host: HostPolicy, { says, proves }: Evidence): boolean {
+function provesAlive({ purpose }: PowerOperation, host: HostPolicy, { says, proves }: Evidence): boolean {
   const cyclesWedged = host.onWedged === 'cycle' || purpose === 'update'
   const userlandOnly = cyclesWedged && host.channels.some((channel) => channel.proves === 'userland')
   return says === 'life' && (userlandOnly ? proves === 'userland' : proves !== 'none')

@@ -1,11 +1,11 @@
 import { suspectMapping } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
-import type { AnswersByHost, Evidence } from '../state/features/evidence.ts'
+import type { Evidence, EvidenceByHost } from '../state/features/evidence.ts'
 import { outletKey, type PowerOperation } from '../state/features/power.ts'
 import { operationsIn } from '../state/rows.ts'
 import { later, reached } from '../time.ts'
 import { putOperation } from './command.ts'
-import { takeLook } from './last-look.ts'
+import { applyProbeResults } from './last-look.ts'
 
 /** A host that replies to a probe sent this long after its verified OFF is powered by another outlet. */
 const STILL_ALIVE_AFTER_MS = 10_000
@@ -15,11 +15,11 @@ const OTHERS_WITHIN_MS = 60_000
 /**
  * Applies fresh probe results to the running operations, for the final probe and to check that the right host went off.
  */
-export function observeForOperations(draft: Draft, byHost: AnswersByHost): void {
+export function observeForOperations(draft: Draft, byHost: EvidenceByHost): void {
   for (const { id } of operationsIn(draft.state.intents)) {
     const operation = draft.state.intents[id] as PowerOperation
     if (operation.barrier !== 'all-on' && operation.barrier !== 'stuck')
-      takeLook(draft, operation, byHost.get(operation.target))
+      applyProbeResults(draft, operation, byHost.get(operation.target))
     const seen = draft.state.intents[id] as PowerOperation
     if (seen.barrier === 'holding' && seen.kind === 'cycle' && seen.aborted === undefined) {
       checkMapping(draft, seen, byHost)
@@ -27,14 +27,18 @@ export function observeForOperations(draft: Draft, byHost: AnswersByHost): void 
   }
 }
 
-function checkMapping(draft: Draft, operation: PowerOperation, byHost: AnswersByHost): void {
+function checkMapping(draft: Draft, operation: PowerOperation, byHost: EvidenceByHost): void {
   const offAt = operation.allOffAt
   if (offAt === undefined) return
   const outlets = () => operation.legs.map(({ ref }) => outletKey(ref)).join(', ')
   const drainedAt = later(offAt, STILL_ALIVE_AFTER_MS)
   const own = (byHost.get(operation.target) ?? []).filter(({ sentAt }) => reached(drainedAt, sentAt))
   if (own.some(({ says, proves }) => says === 'life' && proves !== 'none')) {
-    return wrongMapping(draft, operation, `${operation.target} still answers although its outlet ${outlets()} is off.`)
+    return abortForWrongMapping(
+      draft,
+      operation,
+      `${operation.target} still answers although its outlet ${outlets()} is off.`,
+    )
   }
   if (own.some(({ says }) => says === 'silence') && operation.sawSilence !== true) {
     putOperation(draft, operation.id, { sawSilence: true })
@@ -43,8 +47,8 @@ function checkMapping(draft: Draft, operation: PowerOperation, byHost: AnswersBy
   for (const name of operation.othersAlive ?? []) {
     const answers = (byHost.get(name) ?? []).filter(({ sentAt }) => reached(offAt, sentAt) && !reached(within, sentAt))
     if (answers.length === 0) continue
-    if (noteOther(draft, draft.state.intents[operation.id] as PowerOperation, name, answers)) {
-      return wrongMapping(
+    if (recordOtherHostProbe(draft, draft.state.intents[operation.id] as PowerOperation, name, answers)) {
+      return abortForWrongMapping(
         draft,
         operation,
         `${name} stopped responding when outlet ${outlets()} of ${operation.target} was turned off.`,
@@ -54,7 +58,12 @@ function checkMapping(draft: Draft, operation: PowerOperation, byHost: AnswersBy
 }
 
 /** One missed reply may be chance, so the host is probed again at once. Returns true on the second miss. */
-function noteOther(draft: Draft, operation: PowerOperation, name: string, answers: readonly Evidence[]): boolean {
+function recordOtherHostProbe(
+  draft: Draft,
+  operation: PowerOperation,
+  name: string,
+  answers: readonly Evidence[],
+): boolean {
   const once = operation.othersSilent ?? []
   if (answers.some(({ says }) => says !== 'silence')) {
     if (once.includes(name)) putOperation(draft, operation.id, { othersSilent: once.filter((each) => each !== name) })
@@ -66,7 +75,7 @@ function noteOther(draft: Draft, operation: PowerOperation, name: string, answer
   return false
 }
 
-function wrongMapping(draft: Draft, operation: PowerOperation, sentence: string): void {
+function abortForWrongMapping(draft: Draft, operation: PowerOperation, sentence: string): void {
   suspectMapping(draft, operation.target, sentence)
   putOperation(draft, operation.id, { aborted: { code: 'mapping-suspect', sentence } })
 }

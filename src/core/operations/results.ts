@@ -3,16 +3,16 @@ import type { Draft } from '../state/draft.ts'
 import type { Command, CommandResult, Leg, PowerOperation, Reading } from '../state/features/power.ts'
 import { metaOf } from '../state/initial.ts'
 import { later, reached } from '../time.ts'
-import { backoffMs, putLeg, putOperation, slowestMs } from './command.ts'
-import { LOOK_AGAIN_MS, offConfirmed, offDidNotLand, offWasRead } from './turning-off.ts'
-import { onAcknowledged, onFailed, onWasRead } from './turning-on.ts'
+import { backoffMs, putLeg, putOperation, slowestCommandMsOf } from './command.ts'
+import { handleIneffectiveOff, handleReadDuringOff, offConfirmed, REREAD_INTERVAL_MS } from './turning-off.ts'
+import { handleReadAfterOn, onAcknowledged, onFailed } from './turning-on.ts'
 
 const IDENTIFY_BACKOFF_MAX_MS = 8_000
 const ON_IDENTIFY_BACKOFF_MAX_MS = 60_000
 const DISARM_AGAIN_MS = 10_000
 
 /** Records the result of a command. The result of a superseded command is ignored. */
-export function takeResult(draft: Draft, id: string, result: CommandResult): void {
+export function handleCommandResult(draft: Draft, id: string, result: CommandResult): void {
   const command = draft.state.commands[id]
   if (command === undefined) return
   draft.put('commands', id, undefined)
@@ -30,11 +30,11 @@ export function takeResult(draft: Draft, id: string, result: CommandResult): voi
   const current = draft.state.intents[operation.id] as PowerOperation
   switch (command.op) {
     case 'identify':
-      return identified(draft, current, command, result)
+      return handleIdentifyResult(draft, current, command, result)
     case 'arm':
-      return armed(draft, current, command, result)
+      return handleArmResult(draft, current, command, result)
     case 'disarm':
-      return disarmed(draft, current, command, result)
+      return handleDisarmResult(draft, current, command, result)
     case 'off':
       return offResult(draft, current, command, result)
     case 'on':
@@ -50,7 +50,7 @@ function rememberReading(draft: Draft, command: Command, reading: Reading): void
   draft.put('devicesNow', device, { ...before, readings: { ...before.readings, [outlet]: reading } })
 }
 
-function identified(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
+function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const { device, outlet } = command.ref
   const leg = operation.legs[command.leg] as Leg
   if (result.outcome !== 'ok' || result.identity === undefined) {
@@ -79,7 +79,7 @@ function identified(draft: Draft, operation: PowerOperation, command: Command, r
 }
 
 /** The device's timer is only a backup, so the cycle continues even if it could not be armed. */
-function armed(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
+function handleArmResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const ok = result.outcome === 'ok'
   // An attempt that timed out may have armed the timer, so it has to be disarmed later.
   const mayBe = ok || result.outcome === 'ambiguous'
@@ -91,7 +91,7 @@ function armed(draft: Draft, operation: PowerOperation, command: Command, result
   draft.wakeIn(0)
 }
 
-function disarmed(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
+function handleDisarmResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   // A device without a timer has nothing to disarm.
   const done = result.outcome === 'ok' || (result.outcome === 'failed' && result.code === 'not-supported')
   putLeg(draft, operation.id, command.leg, {
@@ -105,7 +105,7 @@ function disarmed(draft: Draft, operation: PowerOperation, command: Command, res
 function offResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const leg = operation.legs[command.leg] as Leg
   const sent = result.outcome !== 'not-sent' && result.outcome !== 'failed'
-  const landsUntil = later(draft.now, slowestMs(draft, leg))
+  const landsUntil = later(draft.now, slowestCommandMsOf(draft, leg))
   // The operation is no longer turning the outlet off, but this OFF may still take effect.
   if (leg.step !== 'turning-off') {
     if (sent) putLeg(draft, operation.id, command.leg, { offMayLandUntil: landsUntil })
@@ -113,10 +113,13 @@ function offResult(draft: Draft, operation: PowerOperation, command: Command, re
   }
   if (result.outcome === 'ok' && result.reading?.state === 'off') return offConfirmed(draft, operation, command.leg)
   if (sent) {
-    putLeg(draft, operation.id, command.leg, { offMayLandUntil: landsUntil, nextAt: later(draft.now, LOOK_AGAIN_MS) })
-    return draft.wakeIn(LOOK_AGAIN_MS)
+    putLeg(draft, operation.id, command.leg, {
+      offMayLandUntil: landsUntil,
+      nextAt: later(draft.now, REREAD_INTERVAL_MS),
+    })
+    return draft.wakeIn(REREAD_INTERVAL_MS)
   }
-  offDidNotLand(draft, operation, command.leg, result.sentence, backoffMs(leg.attempts, IDENTIFY_BACKOFF_MAX_MS))
+  handleIneffectiveOff(draft, operation, command.leg, result.sentence, backoffMs(leg.attempts, IDENTIFY_BACKOFF_MAX_MS))
 }
 
 function onResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
@@ -129,7 +132,7 @@ function onResult(draft: Draft, operation: PowerOperation, command: Command, res
 function readResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const leg = operation.legs[command.leg] as Leg
   const state = result.outcome === 'ok' ? (result.reading?.state ?? 'unknown') : 'unknown'
-  if (leg.step === 'settling') return onWasRead(draft, operation, command.leg, state)
+  if (leg.step === 'settling') return handleReadAfterOn(draft, operation, command.leg, state)
   if (leg.step !== 'turning-off') return
   const mayLand = leg.offMayLandUntil !== undefined && !reached(leg.offMayLandUntil, draft.now)
   if (state === 'unknown' && !mayLand) {
@@ -137,5 +140,5 @@ function readResult(draft: Draft, operation: PowerOperation, command: Command, r
     putOperation(draft, operation.id, { aborted: { code: 'off-unverified', sentence } })
     return draft.wakeIn(0)
   }
-  offWasRead(draft, operation, command.leg, state)
+  handleReadDuringOff(draft, operation, command.leg, state)
 }

@@ -1,19 +1,19 @@
-import { spell } from '../phrase.ts'
-import { outletsAre } from '../power/arbiter.ts'
+import { durationText } from '../phrase.ts'
+import { outletSubjectPhrase } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
 import { type Leg, OPERATION_NAMES, outletKey, type PowerOperation } from '../state/features/power.ts'
 import { later, reached } from '../time.ts'
-import { guardsFor } from './checking.ts'
-import { issue, putLeg, putOperation, slowestMs, timerSeconds } from './command.ts'
-import { issueOff, lookIsFresh, watchForLife } from './last-look.ts'
+import { blockingGuards } from './checking.ts'
+import { issueCommand, putLeg, putOperation, slowestCommandMsOf, timerSeconds } from './command.ts'
+import { ensureFreshFinalProbe, issueOff, keepProbingDuringOff } from './last-look.ts'
 
 const OFF_TRIES = 3
 /** The interval between reads of an outlet whose OFF may still take effect. */
-export const LOOK_AGAIN_MS = 2_000
+export const REREAD_INTERVAL_MS = 2_000
 
 /** Drives every leg to a verified OFF. The guards are rechecked before each OFF is sent. */
 export function stepAllOff(draft: Draft, operation: PowerOperation): void {
-  if (operation.aborted !== undefined) return turnBack(draft, operation)
+  if (operation.aborted !== undefined) return abortAndRestorePower(draft, operation)
   for (const index of operation.legs.keys()) {
     const current = draft.state.intents[operation.id]
     if (current === undefined || current.aborted !== undefined) break
@@ -21,14 +21,14 @@ export function stepAllOff(draft: Draft, operation: PowerOperation): void {
   }
   const current = draft.state.intents[operation.id]
   if (current === undefined) return
-  const aborted = current.aborted ?? onAgain(draft, current)
-  if (aborted !== undefined) return turnBack(draft, { ...current, aborted })
-  if (current.legs.every(({ step, command }) => step === 'off' && command === undefined)) allOff(draft, current)
-  else watchForLife(draft, current)
+  const aborted = current.aborted ?? abortReasonIfBackOn(draft, current)
+  if (aborted !== undefined) return abortAndRestorePower(draft, { ...current, aborted })
+  if (current.legs.every(({ step, command }) => step === 'off' && command === undefined)) enterOffHold(draft, current)
+  else keepProbingDuringOff(draft, current)
 }
 
 /** Returns a reason to abort if a person or the device has turned an outlet back on after its verified OFF. */
-export function onAgain(draft: Draft, { legs }: PowerOperation): PowerOperation['aborted'] {
+export function abortReasonIfBackOn(draft: Draft, { legs }: PowerOperation): PowerOperation['aborted'] {
   for (const { ref, step, offConfirmedAt } of legs) {
     const device = draft.state.devicesNow[ref.device]
     const reading = device?.identityOk === false ? undefined : device?.readings[ref.outlet]
@@ -48,15 +48,15 @@ function stepLeg(draft: Draft, operation: PowerOperation, index: number): void {
     return putOperation(draft, operation.id, { aborted: { code: 'off-failed', sentence } })
   }
   // The device is identified again after a restart, or after another request took over.
-  if (leg.identityOk !== true) return issue(draft, operation, index, 'identify')
+  if (leg.identityOk !== true) return issueCommand(draft, operation, index, 'identify')
   if (leg.step === 'arming') {
-    return issue(draft, operation, index, 'arm', { armSeconds: timerSeconds(operation) })
+    return issueCommand(draft, operation, index, 'arm', { armSeconds: timerSeconds(operation) })
   }
   // The outcome of an earlier OFF is unknown, so the outlet is read before anything else is sent.
-  if (leg.offMayLandUntil !== undefined) return issue(draft, operation, index, 'read')
+  if (leg.offMayLandUntil !== undefined) return issueCommand(draft, operation, index, 'read')
   // One final probe covers all legs, so it runs only when every device is ready for its OFF.
-  if (operation.legs.some(isGettingReady) || !lookIsFresh(draft, operation)) return
-  const refusals = guardsFor(draft, operation)
+  if (operation.legs.some(isGettingReady) || !ensureFreshFinalProbe(draft, operation)) return
+  const refusals = blockingGuards(draft, operation)
   if (refusals.length > 0) {
     const sentence = refusals.map((each) => each.sentence).join(' ')
     return putOperation(draft, operation.id, { aborted: { code: (refusals[0] as { code: string }).code, sentence } })
@@ -76,7 +76,7 @@ function isGettingReady({ step, identityOk }: Leg): boolean {
  * Handles an OFF that has definitely had no effect. Before a retry, the device is identified and the host is probed
  * again.
  */
-export function offDidNotLand(
+export function handleIneffectiveOff(
   draft: Draft,
   operation: PowerOperation,
   index: number,
@@ -105,7 +105,7 @@ export function offDidNotLand(
 /**
  * Handles a reading taken during an OFF. "Off" counts at once; "on" counts only when the OFF can no longer take effect.
  */
-export function offWasRead(
+export function handleReadDuringOff(
   draft: Draft,
   operation: PowerOperation,
   index: number,
@@ -117,10 +117,10 @@ export function offWasRead(
   // Reads do not count against the attempts of the OFF.
   putLeg(draft, operation.id, index, {
     attempts: Math.max(0, leg.attempts - 1),
-    nextAt: later(draft.now, LOOK_AGAIN_MS),
+    nextAt: later(draft.now, REREAD_INTERVAL_MS),
   })
-  if (mayLand || state === 'unknown') return draft.wakeIn(LOOK_AGAIN_MS)
-  offDidNotLand(draft, operation, index, leg.lastError?.sentence ?? 'the OFF had no effect.', LOOK_AGAIN_MS)
+  if (mayLand || state === 'unknown') return draft.wakeIn(REREAD_INTERVAL_MS)
+  handleIneffectiveOff(draft, operation, index, leg.lastError?.sentence ?? 'the OFF had no effect.', REREAD_INTERVAL_MS)
 }
 
 export function offConfirmed(draft: Draft, operation: PowerOperation, index: number): void {
@@ -128,17 +128,17 @@ export function offConfirmed(draft: Draft, operation: PowerOperation, index: num
     step: 'off',
     offConfirmedAt: draft.now,
     // An earlier attempt of this OFF may still take effect, so no ON counts as verified before then.
-    offMayLandUntil: later(draft.now, slowestMs(draft, operation.legs[index] as Leg)),
+    offMayLandUntil: later(draft.now, slowestCommandMsOf(draft, operation.legs[index] as Leg)),
     nextAt: undefined,
     attempts: 0,
   })
   draft.wakeIn(0)
 }
 
-function allOff(draft: Draft, operation: PowerOperation): void {
-  const stays = operation.kind === 'off' ? 'until the request ends' : `for ${spell(operation.holdMs)}`
+function enterOffHold(draft: Draft, operation: PowerOperation): void {
+  const stays = operation.kind === 'off' ? 'until the request ends' : `for ${durationText(operation.holdMs)}`
   putOperation(draft, operation.id, { barrier: 'holding', allOffAt: draft.now, mappingProbes: 0 })
-  draft.report('outlets-off', `${outletsAre(operation)} verified off, ${stays}.`, {
+  draft.report('outlets-off', `${outletSubjectPhrase(operation)} verified off, ${stays}.`, {
     host: operation.target,
     intent: operation.id,
   })
@@ -146,7 +146,7 @@ function allOff(draft: Draft, operation: PowerOperation): void {
 }
 
 /** Aborts an operation by turning on, and verifying, every outlet that it may have turned off. */
-export function turnBack(draft: Draft, operation: PowerOperation): void {
+export function abortAndRestorePower(draft: Draft, operation: PowerOperation): void {
   const { code, sentence } = operation.aborted as { code: string; sentence: string }
   draft.report(
     'cycle-cut-short',
@@ -157,14 +157,14 @@ export function turnBack(draft: Draft, operation: PowerOperation): void {
       guards: [code],
     },
   )
-  toAllOn(draft, operation)
+  startTurningOn(draft, operation)
 }
 
 /**
  * Starts turning the outlets on. An outlet for which no OFF was issued is left alone, because a person may have
  * switched it.
  */
-export function toAllOn(draft: Draft, operation: PowerOperation): void {
+export function startTurningOn(draft: Draft, operation: PowerOperation): void {
   putOperation(draft, operation.id, {
     barrier: 'all-on',
     aborted: operation.aborted,

@@ -1,6 +1,6 @@
 import { STUCK_AFTER_MS } from '../guards/power.ts'
-import { list, spell } from '../phrase.ts'
-import { hostOf, outletsAre } from '../power/arbiter.ts'
+import { durationText, list } from '../phrase.ts'
+import { hostOf, outletSubjectPhrase } from '../power/arbiter.ts'
 import { hostsOn } from '../power/outlets.ts'
 import { endRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
@@ -9,14 +9,14 @@ import { recordOf } from '../state/initial.ts'
 import type { HostRecord } from '../state/types.ts'
 import { type At, elapsedMs, later, reached } from '../time.ts'
 import { fallBack } from './checking.ts'
-import { backoffMs, issue, putLeg, putOperation, TIMER_SLACK_MS } from './command.ts'
+import { backoffMs, issueCommand, putLeg, putOperation, TIMER_SLACK_MS } from './command.ts'
 import { beginWaking } from './wake-on-lan.ts'
 
 /** The delay before an outlet is read again after an ON. The read also waits until no OFF can take effect any more. */
 const SETTLE_MS = 2_000
 const ON_BACKOFF_MAX_MS = 60_000
 /** The number of failed ONs after which a critical alert is raised. */
-const LOUD_AFTER_TRIES = 3
+const ALERT_AFTER_TRIES = 3
 const DISARM_TRIES = 2
 
 /**
@@ -50,11 +50,11 @@ function stepLeg(draft: Draft, operation: PowerOperation, index: number): void {
   if (leg.step === 'on') {
     // The device's timer is no longer needed. If it cannot be disarmed, it is harmless, because the outlet is already
     // on.
-    if (needsDisarm(leg)) issue(draft, operation, index, 'disarm')
+    if (needsDisarm(leg)) issueCommand(draft, operation, index, 'disarm')
     return
   }
-  if (leg.identityOk !== true) return issue(draft, operation, index, 'identify')
-  issue(draft, operation, index, leg.step === 'settling' ? 'read' : 'on')
+  if (leg.identityOk !== true) return issueCommand(draft, operation, index, 'identify')
+  issueCommand(draft, operation, index, leg.step === 'settling' ? 'read' : 'on')
 }
 
 /** Schedules a read to verify an ON that the device has acknowledged. */
@@ -62,16 +62,16 @@ export function onAcknowledged(draft: Draft, operation: PowerOperation, index: n
   const leg = operation.legs[index] as Leg
   const soonest = later(draft.now, SETTLE_MS)
   const mayLand = leg.offMayLandUntil
-  const at = mayLand === undefined || reached(mayLand, soonest) ? soonest : sameBoot(mayLand, soonest)
+  const at = mayLand === undefined || reached(mayLand, soonest) ? soonest : settleTimeAfter(mayLand, soonest)
   putLeg(draft, operation.id, index, { step: 'settling', nextAt: at, onSentAt: draft.now })
   draft.wakeBy(at)
 }
 
-function sameBoot(mayLand: At, fallback: At): At {
+function settleTimeAfter(mayLand: At, fallback: At): At {
   return mayLand.bootId === fallback.bootId ? later(mayLand, SETTLE_MS) : fallback
 }
 
-export function onWasRead(
+export function handleReadAfterOn(
   draft: Draft,
   operation: PowerOperation,
   index: number,
@@ -91,7 +91,7 @@ export function onFailed(draft: Draft, operation: PowerOperation, index: number)
 
 function reportTrouble(draft: Draft, operation: PowerOperation, since: At): void {
   const overdueMs = elapsedMs(since, draft.now)
-  const failing = operation.legs.filter(({ step, attempts }) => step !== 'on' && attempts > 2 * LOUD_AFTER_TRIES)
+  const failing = operation.legs.filter(({ step, attempts }) => step !== 'on' && attempts > 2 * ALERT_AFTER_TRIES)
   const about = { host: operation.target, intent: operation.id }
   if (failing.length > 0 && operation.onFailedTold !== true) {
     const outlets = list(failing.map(({ ref }) => outletKey(ref)))
@@ -108,7 +108,7 @@ function reportTrouble(draft: Draft, operation: PowerOperation, since: At): void
   putOperation(draft, operation.id, { barrier: 'stuck' })
   draft.report(
     'on-overdue',
-    `${operation.target} should have been turned on ${spell(overdueMs)} ago. The watchdog keeps trying. Go there and turn it on by hand.`,
+    `${operation.target} should have been turned on ${durationText(overdueMs)} ago. The watchdog keeps trying. Go there and turn it on by hand.`,
     about,
   )
 }
@@ -122,7 +122,7 @@ function finish(draft: Draft, operation: PowerOperation): void {
   for (const leg of operation.legs) {
     if (leg.offCommittedAt === undefined && operation.kind !== 'on') continue
     const key = outletKey(leg.ref)
-    const timerUntil = leg.timerArmed === 'yes' ? (leg.deviceTimerAt ?? latestTimer(draft, operation)) : undefined
+    const timerUntil = leg.timerArmed === 'yes' ? (leg.deviceTimerAt ?? latestTimerExpiry(draft, operation)) : undefined
     draft.put('outlets', key, { key, lastState: 'on', timerUntil })
   }
   reportFinish(draft, operation, about)
@@ -168,7 +168,7 @@ function cycledBy(draft: Draft, { target, purpose, kind, aborted, legs }: PowerO
 }
 
 /** Returns the latest time at which a device timer can fire if it is unknown when it was armed. */
-function latestTimer(draft: Draft, operation: PowerOperation): At {
+function latestTimerExpiry(draft: Draft, operation: PowerOperation): At {
   return later(draft.now, operation.holdMs + 2 * TIMER_SLACK_MS)
 }
 
@@ -181,8 +181,8 @@ function reportFinish(draft: Draft, operation: PowerOperation, about: { host: st
     )
   } else if (operation.kind === 'cycle' && operation.aborted === undefined) {
     const host = hostOf(draft.state, operation.target)
-    const grace = host === undefined ? '' : ` It has ${spell(host.bootGraceMs)} to boot.`
-    draft.report('cycle-done', `${outletsAre(operation)} verified on.${grace}`, about)
+    const grace = host === undefined ? '' : ` It has ${durationText(host.bootGraceMs)} to boot.`
+    draft.report('cycle-done', `${outletSubjectPhrase(operation)} verified on.${grace}`, about)
   } else if (operation.aborted?.code === 'off-failed' || operation.aborted?.code === 'off-unverified') {
     draft.report(
       'cycle-failed',
@@ -190,6 +190,6 @@ function reportFinish(draft: Draft, operation: PowerOperation, about: { host: st
       about,
     )
   } else {
-    draft.report('switched-on', `${outletsAre(operation)} verified on.`, about)
+    draft.report('switched-on', `${outletSubjectPhrase(operation)} verified on.`, about)
   }
 }

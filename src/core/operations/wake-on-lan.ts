@@ -1,6 +1,6 @@
 import type { GuardCode } from '../codes.ts'
 import { refusalsFor } from '../guards/evaluate.ts'
-import { spell } from '../phrase.ts'
+import { durationText } from '../phrase.ts'
 import { operationOn } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
 import { outletKey, type Purpose } from '../state/features/power.ts'
@@ -16,7 +16,14 @@ import { reached } from '../time.ts'
 const RESEND_MS = 30_000
 
 /** The guards that also block waking a host. The other guards only concern cutting power. */
-const HOLDS: readonly GuardCode[] = ['dry-run', 'paused', 'maintenance', 'updating', 'ups-on-battery', 'ups-unknown']
+const WAKE_BLOCKING_GUARDS: readonly GuardCode[] = [
+  'dry-run',
+  'paused',
+  'maintenance',
+  'updating',
+  'ups-on-battery',
+  'ups-unknown',
+]
 
 /** Returns where a host's magic packets go: its own setting, or else the address that the power failure plan wakes it by. */
 export function wakeOnLanOf({ ups }: Policy, { name, wakeOnLan }: HostPolicy): WakeOnLan | undefined {
@@ -48,12 +55,12 @@ export function keepWaking(draft: Draft, host: HostPolicy, { lastLifeAt }: HostN
   }
   const leftMs = sentAt === undefined ? 0 : RESEND_MS - sinceMs(state, sentAt, now)
   if (leftMs > 0) return draft.wakeIn(leftMs)
-  if (refusalsFor(state, host, purpose, now).some(({ code }) => HOLDS.includes(code))) return
+  if (refusalsFor(state, host, purpose, now).some(({ code }) => WAKE_BLOCKING_GUARDS.includes(code))) return
   draft.putRecord(host.name, { waking: { ...waking, sentAt: now } })
   draft.effect({ kind: 'wake-on-lan', host: host.name, ...to })
   draft.wakeIn(RESEND_MS)
   if (sentAt !== undefined) return
-  const sentence = `Wake-on-LAN packets are sent to ${host.name} (${to.mac}) until it replies, for up to ${spell(host.bootGraceMs)}.`
+  const sentence = `Wake-on-LAN packets are sent to ${host.name} (${to.mac}) until it replies, for up to ${durationText(host.bootGraceMs)}.`
   draft.report('wake-on-lan-sent', sentence, { host: host.name })
 }
 

@@ -1,7 +1,7 @@
 import { anyOnBattery, liveOutage } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Order, State } from '../state/types.ts'
-import { OutageEdit } from '../ups/outage-edit.ts'
+import { OutageEditor } from '../ups/outage-edit.ts'
 import { postponement, postponementSentence } from '../ups/timing/postpone.ts'
 import { answer, refuse } from './answer.ts'
 
@@ -20,7 +20,7 @@ export function postponeOrder(draft: Draft, order: Extract<Order, { order: 'post
   if (!planned.ok) return refuse(draft, order, planned.code, planned.sentence)
   const dryRun = outage.dryRun ? ' The mode is dry-run, so the stage is only reported.' : ''
   const sentence = `${postponementSentence(planned, order.forMs)}${dryRun}`
-  const edit = new OutageEdit(draft, ups, outage)
+  const edit = new OutageEditor(draft, ups, outage)
   edit.set({ stages: planned.stages })
   edit.report('power-stage-postponed', `${order.by}: ${sentence}`)
   edit.save()

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { NOON } from '../../../test/faces/clock.ts'
-import { calm } from '../../../test/faces/situation.ts'
+import { healthySiteState } from '../../../test/faces/situation.ts'
 import { decide } from '../decide.ts'
 
 test.each([
@@ -17,7 +17,7 @@ test.each([
     protected: false,
     untilMs: 'release',
   } as const
-  expect(decide(calm(), { kind: 'operator', order }, NOON).events[0]).toMatchObject({
+  expect(decide(healthySiteState(), { kind: 'operator', order }, NOON).events[0]).toMatchObject({
     code: 'claim-made',
     host: 'pve2',
     sentence,

@@ -1,8 +1,8 @@
 import type { GuardCode, Hold } from '../codes.ts'
 import { refusalsFor } from '../guards/evaluate.ts'
 import { beginWaking, wakeOnLanOf } from '../operations/wake-on-lan.ts'
-import { clause, spell } from '../phrase.ts'
-import { hostOf, ON_REQUEST_MS, OUTLET, operationOn, subjectOf } from '../power/arbiter.ts'
+import { asClause, durationText } from '../phrase.ts'
+import { hostOf, ON_REQUEST_MS, OUTLET_PREFIX, operationOn, subjectOf } from '../power/arbiter.ts'
 import { deviceOf, hostsOn, offOnPurpose, outletOf } from '../power/outlets.ts'
 import { endRequest, makeRequest, requestsOn } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
@@ -29,7 +29,7 @@ export function switchOrder(draft: Draft, order: SwitchOrder): void {
   }
   const target = targetOf(draft, order)
   if (target === undefined) return
-  const busy = busyElsewhere(draft, target)
+  const busy = outletBusyMessage(draft, target)
   if (busy !== undefined) return refuse(draft, order, 'cycle-in-flight', busy, target)
   const host = hostOf(draft.state, target)
   if (order.goal === 'on' && host?.levels.length === 0) return wake(draft, order, host)
@@ -75,7 +75,7 @@ function targetOf(draft: Draft, order: SwitchOrder): string | undefined {
   const only = hostsOn(draft.state, ref).find(
     ({ levels }) => levels[0]?.length === 1 && outletKey(levels[0][0] as DeviceRef) === key,
   )
-  return only?.name ?? `${OUTLET}${key}`
+  return only?.name ?? `${OUTLET_PREFIX}${key}`
 }
 
 /**
@@ -89,8 +89,8 @@ function hasOutlet(draft: Draft, ref: DeviceRef): boolean {
 }
 
 /** Two power operations must never share an outlet. */
-function busyElsewhere(draft: Draft, target: string): string | undefined {
-  const keys = keysOf(draft, target)
+function outletBusyMessage(draft: Draft, target: string): string | undefined {
+  const keys = outletKeysOf(draft, target)
   const other = Object.values(draft.state.intents).find(
     (operation) => operation.target !== target && operation.legs.some(({ ref }) => keys.has(outletKey(ref))),
   )
@@ -160,7 +160,9 @@ function wake(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
     return refuse(draft, order, 'unmapped', `No power device is configured for ${name}: it is only watched.`, name)
   }
   beginWaking(draft, host, 'operator')
-  draft.report('claim-made', `${order.by} asked for ${name} to be turned on: ${clause(order.reason)}.`, { host: name })
+  draft.report('claim-made', `${order.by} asked for ${name} to be turned on: ${asClause(order.reason)}.`, {
+    host: name,
+  })
   answer(draft, true, 'turning-on', `${name} is being woken.`)
 }
 
@@ -172,15 +174,15 @@ function turnOn(draft: Draft, order: SwitchOrder, target: string): void {
 
 /** Ends earlier operator requests for the same outlets, under any name, so that only the latest one applies. */
 function endEarlierRequests(draft: Draft, target: string): void {
-  const keys = keysOf(draft, target)
+  const keys = outletKeysOf(draft, target)
   for (const request of Object.values(draft.state.claims)) {
     if (request.purpose !== 'operator' || request.goal === 'hands-off') continue
-    const same = request.target === target || [...keysOf(draft, request.target)].some((key) => keys.has(key))
+    const same = request.target === target || [...outletKeysOf(draft, request.target)].some((key) => keys.has(key))
     if (same) endRequest(draft, request.id)
   }
 }
 
-function keysOf(draft: Draft, target: string): Set<string> {
+function outletKeysOf(draft: Draft, target: string): Set<string> {
   return new Set((subjectOf(draft.state, target)?.levels.flat() ?? []).map(outletKey))
 }
 
@@ -197,7 +199,7 @@ function turnOff(draft: Draft, order: SwitchOrder, target: string): void {
   const until = order.untilMs === 'release' ? 'release' : { at: later(draft.now, order.untilMs) }
   endEarlierRequests(draft, target)
   requestFor(draft, order, target, { goal: 'off', until })
-  const long = order.untilMs === 'release' ? 'until it is turned on by hand' : `for ${spell(order.untilMs)}`
+  const long = order.untilMs === 'release' ? 'until it is turned on by hand' : `for ${durationText(order.untilMs)}`
   answer(draft, true, 'turning-off', `${order.target} is being turned off ${long}.`)
 }
 
@@ -239,5 +241,5 @@ function requestFor(
   // The operation's own events do not say who requested it.
   const what =
     order.goal === 'cycle' ? `a power cycle of ${order.target}` : `${order.target} to be turned ${order.goal}`
-  draft.report('claim-made', `${order.by} asked for ${what}: ${clause(order.reason)}.`, { host: target })
+  draft.report('claim-made', `${order.by} asked for ${what}: ${asClause(order.reason)}.`, { host: target })
 }

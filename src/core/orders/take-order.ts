@@ -1,6 +1,6 @@
-import { list, spell } from '../phrase.ts'
+import { durationText, list } from '../phrase.ts'
 import { hostOf } from '../power/arbiter.ts'
-import { outletDoubts } from '../power/outlet-doubts.ts'
+import { outletConflicts } from '../power/outlet-doubts.ts'
 import { endRequest, makeRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { recordOf } from '../state/initial.ts'
@@ -12,7 +12,7 @@ import { notStoppedByPause, postponeOrder } from './postpone-order.ts'
 import { switchOrder } from './switch-order.ts'
 
 /** Carries out an operator's request or refuses it with a reason. Each request gets exactly one response. */
-export function takeOrder(draft: Draft, order: Order): void {
+export function handleOrder(draft: Draft, order: Order): void {
   switch (order.order) {
     case 'switch':
       return switchOrder(draft, order)
@@ -34,14 +34,14 @@ export function takeOrder(draft: Draft, order: Order): void {
 }
 
 /** Refuses the request and returns false if the target is neither `*` nor a configured host. */
-function knows(draft: Draft, order: Order, target: string): boolean {
+function requireKnownHost(draft: Draft, order: Order, target: string): boolean {
   if (target === '*' || hostOf(draft.state, target) !== undefined) return true
   refuse(draft, order, 'unknown-host', unknownHost(draft, target))
   return false
 }
 
 function pause(draft: Draft, order: Extract<Order, { order: 'pause' }>): void {
-  if (!knows(draft, order, order.target)) return
+  if (!requireKnownHost(draft, order, order.target)) return
   makeRequest(draft, {
     target: order.target,
     purpose: 'operator',
@@ -52,14 +52,14 @@ function pause(draft: Draft, order: Extract<Order, { order: 'pause' }>): void {
     until: order.forMs === undefined ? 'release' : { at: later(draft.now, order.forMs) },
   })
   const what = order.target === '*' ? 'all hosts' : order.target
-  const long = order.forMs === undefined ? 'until resumed' : `for ${spell(order.forMs)}`
+  const long = order.forMs === undefined ? 'until resumed' : `for ${durationText(order.forMs)}`
   const sentence = `Recovery of ${what} is paused ${long}. A power cycle already in progress will finish.`
   draft.report('claim-made', `${order.by}: ${sentence}`, order.target === '*' ? {} : { host: order.target })
   answer(draft, true, 'paused', [sentence, ...notStoppedByPause(draft.state)].join(' '))
 }
 
 function resume(draft: Draft, order: Extract<Order, { order: 'resume' }>): void {
-  if (!knows(draft, order, order.target)) return
+  if (!requireKnownHost(draft, order, order.target)) return
   const pauses = Object.values(draft.state.claims).filter(
     ({ purpose, goal, target }) => purpose === 'operator' && goal === 'hands-off' && target === order.target,
   )
@@ -74,7 +74,7 @@ function resume(draft: Draft, order: Extract<Order, { order: 'resume' }>): void 
 }
 
 function maintenance(draft: Draft, order: Extract<Order, { order: 'maintenance' }>): void {
-  if (!knows(draft, order, order.host)) return
+  if (!requireKnownHost(draft, order, order.host)) return
   endMaintenanceRequests(draft, order.host)
   makeRequest(draft, {
     target: order.host,
@@ -85,7 +85,7 @@ function maintenance(draft: Draft, order: Extract<Order, { order: 'maintenance' 
     blocks: ['recovery', 'update'],
     until: { at: later(draft.now, order.forMs) },
   })
-  const sentence = `${order.host} is in maintenance for ${spell(order.forMs)}. It is still monitored, but will not be power-cycled.`
+  const sentence = `${order.host} is in maintenance for ${durationText(order.forMs)}. It is still monitored, but will not be power-cycled.`
   draft.report('claim-made', `${order.by}: ${sentence}`, { host: order.host })
   answer(draft, true, 'maintenance', sentence)
 }
@@ -99,7 +99,7 @@ function endMaintenanceRequests(draft: Draft, host: string): number {
 }
 
 function endMaintenance(draft: Draft, order: Extract<Order, { order: 'maintenance-end' }>): void {
-  if (!knows(draft, order, order.host)) return
+  if (!requireKnownHost(draft, order, order.host)) return
   const ended = endMaintenanceRequests(draft, order.host)
   const sentence = ended > 0 ? `The maintenance of ${order.host} has ended.` : `${order.host} was not in maintenance.`
   if (ended > 0) draft.report('claim-ended', `${order.by}: ${sentence}`, { host: order.host })
@@ -107,7 +107,7 @@ function endMaintenance(draft: Draft, order: Extract<Order, { order: 'maintenanc
 }
 
 function clearLockout(draft: Draft, order: Extract<Order, { order: 'clear-lockout' }>): void {
-  if (!knows(draft, order, order.host)) return
+  if (!requireKnownHost(draft, order, order.host)) return
   const record = recordOf(draft.state, order.host)
   const cleared: string[] = []
   if (record.lockout !== undefined) cleared.push('the lockout')
@@ -119,7 +119,7 @@ function clearLockout(draft: Draft, order: Extract<Order, { order: 'clear-lockou
   draft.putRecord(order.host, { lockout: undefined, mappingSuspect: undefined, cycleTimes: [], outage })
   // Warnings that come from the device's own data cannot be cleared, so they are repeated.
   const host = hostOf(draft.state, order.host)
-  const doubts = host === undefined ? [] : outletDoubts(draft.state, host).map((doubt) => ` ${doubt.sentence}`)
+  const doubts = host === undefined ? [] : outletConflicts(draft.state, host).map((doubt) => ` ${doubt.sentence}`)
   const sentence = `Cleared ${list(cleared)} of ${order.host}.${doubts.join('')}`
   draft.report('lockout-cleared', `${order.by}: ${sentence}`, { host: order.host })
   answer(draft, true, 'cleared', sentence)

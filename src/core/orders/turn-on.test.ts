@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { ago, MINUTE, NOON } from '../../../test/faces/clock.ts'
-import { calm, hostNow, POLICY, stripNow } from '../../../test/faces/situation.ts'
+import { healthySiteState, hostNow, POLICY, stripNow } from '../../../test/faces/situation.ts'
 import { DEFAULT_UPS } from '../../config/testing/defaults.ts'
 import { decide } from '../decide.ts'
 import type { HostPolicy } from '../state/policy.ts'
@@ -8,8 +8,8 @@ import type { State } from '../state/types.ts'
 
 function turnOn(host: Partial<HostPolicy> = {}, over: Partial<State> = {}) {
   const hosts = POLICY.hosts.map((each) => (each.name === 'pve4' ? { ...each, ...host } : each))
-  const hostsNow = { ...calm().hostsNow, pve4: hostNow('pve4', 'down', 8) }
-  const state = calm({ policy: { ...POLICY, mode: 'dry-run', hosts }, hostsNow, ...over })
+  const hostsNow = { ...healthySiteState().hostsNow, pve4: hostNow('pve4', 'down', 8) }
+  const state = healthySiteState({ policy: { ...POLICY, mode: 'dry-run', hosts }, hostsNow, ...over })
   const order = { order: 'switch', by: 'anna', target: 'pve4', goal: 'on', reason: 'work', protected: false } as const
   const { effects, state: after } = decide(state, { kind: 'operator', order }, NOON)
   return { answer: effects.find(({ kind }) => kind === 'answer'), effects, operations: Object.values(after.intents) }

@@ -4,7 +4,7 @@ import { sinceMs } from '../state/since.ts'
 import type { FoundBreadcrumb, State } from '../state/types.ts'
 import { type At, reached } from '../time.ts'
 
-export type Knowledge = {
+export type LeaderKnowledge = {
   /** Whether etcd has a leader and the local rows are up to date with it. */
   readonly isInformed: boolean
   /** Whether the OFF may have been sent after this instance's term ended, so that the leader does not know about it. */
@@ -15,7 +15,12 @@ export type Knowledge = {
  * Decides what an instance that is not the leader does with one of its own breadcrumbs. `pay` means turning the outlet
  * on if it is off.
  */
-export function judgeDebt(state: State, debt: FoundBreadcrumb, known: Knowledge, now: At): 'wait' | 'pay' | 'forget' {
+export function decideOwnBreadcrumb(
+  state: State,
+  debt: FoundBreadcrumb,
+  known: LeaderKnowledge,
+  now: At,
+): 'wait' | 'pay' | 'forget' {
   const key = outletKey(debt)
   const outlet = state.outlets[key]
   if (outlet?.offOnPurpose !== undefined) return 'forget'

@@ -1,40 +1,40 @@
-import { Sight } from '../alerts/own/condition.ts'
+import { AlertContext } from '../alerts/own/condition.ts'
 import { open } from '../alerts/own/lifecycle.ts'
-import { decide, type Slice } from '../decide.ts'
-import { voidAfterGap } from '../evidence/observe.ts'
-import { witnessesOf } from '../guards/instances.ts'
+import { type DecisionStep, decide } from '../decide.ts'
+import { discardEvidenceAfterStall } from '../evidence/observe.ts'
+import { countWitnesses } from '../guards/instances.ts'
 import { Draft } from '../state/draft.ts'
 import { roundOf } from '../state/initial.ts'
 import type { Decision, Input, PairInput, State } from '../state/types.ts'
 import type { At } from '../time.ts'
-import { extendLanding, inherit } from './takeover.ts'
+import { extendOffUncertainty, recordTakeover } from './takeover.ts'
 import { watchOnly } from './watch-only.ts'
 
 /**
  * The variant of `decide` for several instances. The leader decides like a single instance, and the others only
  * monitor.
  */
-export function decidePaired(state: State, input: Input, now: At, slice?: Slice): Decision {
+export function decidePaired(state: State, input: Input, now: At, slice?: DecisionStep): Decision {
   const before = new Draft(state, now)
-  if (input.kind === 'pair') takePair(before, input)
+  if (input.kind === 'pair') applyPairInput(before, input)
   if (roundOf(before.state).pair?.role !== 'leader')
-    return joined(before.decision(), watchOnly(before.state, input, now))
+    return mergeDecisions(before.decision(), watchOnly(before.state, input, now))
   const takeover = input.kind === 'pair' ? input.takeover : undefined
-  const main = decide(before.state, asAlone(input), now, slice)
+  const main = decide(before.state, asSingleInstanceInput(input), now, slice)
   const after = new Draft(main.state, now)
-  if (takeover !== undefined) extendLanding(after)
-  if (input.kind === 'pair' || input.kind === 'round') noteAlone(after)
+  if (takeover !== undefined) extendOffUncertainty(after)
+  if (input.kind === 'pair' || input.kind === 'round') trackMissingWitnesses(after)
   const events = main.events.filter(({ code }) => code !== 'watchdog-started')
-  return joined(joined(before.decision(), { ...main, events }), after.decision())
+  return mergeDecisions(mergeDecisions(before.decision(), { ...main, events }), after.decision())
 }
 
 /** A takeover is handled like a restart. */
-function asAlone(input: Input): Input {
+function asSingleInstanceInput(input: Input): Input {
   if (input.kind !== 'pair' || input.takeover === undefined) return input
   return { kind: 'started', breadcrumbs: input.takeover.breadcrumbs }
 }
 
-function takePair(draft: Draft, { pair, rows = [], takeover, doubt, stoodStill }: PairInput): void {
+function applyPairInput(draft: Draft, { pair, rows = [], takeover, doubt, stoodStill }: PairInput): void {
   const was = roundOf(draft.state).pair
   const isSameRole = was?.role === pair.role
   draft.putRound({ pair: { ...pair, aloneSince: isSameRole ? was.aloneSince : undefined } })
@@ -43,13 +43,13 @@ function takePair(draft: Draft, { pair, rows = [], takeover, doubt, stoodStill }
   if (stoodStill === true) forgetEvidence(draft)
   if (takeover !== undefined) {
     // The restart path does not check for a stall, because a new process has no probe results that could be stale.
-    voidAfterGap(draft)
-    inherit(draft, takeover)
+    discardEvidenceAfterStall(draft)
+    recordTakeover(draft, takeover)
   }
   if (doubt !== undefined) {
     draft.putMeta({ forcedDryRun: doubt })
     draft.report('dry-run-forced', doubt)
-    open(new Sight(draft, draft.state, false), 'WatchdogDryRunForced', '')
+    open(new AlertContext(draft, draft.state, false), 'WatchdogDryRunForced', '')
   }
 }
 
@@ -67,18 +67,18 @@ function forgetEvidence(draft: Draft): void {
   draft.putRound({ graceFrom: draft.now, referencesAnswer: undefined })
 }
 
-function noteAlone(draft: Draft): void {
+function trackMissingWitnesses(draft: Draft): void {
   const { pair } = roundOf(draft.state)
   if (pair === undefined) return
   const alone = Object.values(draft.state.hostsNow).filter(
     ({ host, verdict }) =>
-      (verdict === 'down' || verdict === 'wedged') && witnessesOf(pair, host) < pair.policy.witnesses,
+      (verdict === 'down' || verdict === 'wedged') && countWitnesses(pair, host) < pair.policy.witnesses,
   )
   const aloneSince = Object.fromEntries(alone.map(({ host }) => [host, pair.aloneSince?.[host] ?? draft.now]))
   draft.putRound({ pair: { ...pair, aloneSince } })
 }
 
-function joined(first: Decision, second: Decision): Decision {
+function mergeDecisions(first: Decision, second: Decision): Decision {
   return {
     state: second.state,
     changes: [...first.changes, ...second.changes],

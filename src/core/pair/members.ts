@@ -1,5 +1,5 @@
 import { count, list } from '../phrase.ts'
-import type { Sighting, Sightings } from '../state/features/pair.ts'
+import type { SharedVerdict, SharedVerdicts } from '../state/features/pair.ts'
 import { roundOf } from '../state/initial.ts'
 import type { HostNow, State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
@@ -8,7 +8,7 @@ import type { Member } from './records.ts'
 const MAX_NAMED = 8
 const MAX_UNREACHABLE = 100
 
-function few(names: readonly string[]): string {
+function abbreviatedList(names: readonly string[]): string {
   return list(names.length > MAX_NAMED ? [...names.slice(0, MAX_NAMED), `${names.length - MAX_NAMED} more`] : names)
 }
 
@@ -27,7 +27,7 @@ export function problemsOf(state: State): string[] {
 }
 
 /** Returns another eligible instance whose problems are a strict subset of this instance's, if there is one. */
-export function fitterOf(own: Member, others: readonly Member[]): Member | undefined {
+export function findHealthierMember(own: Member, others: readonly Member[]): Member | undefined {
   return others.find(
     ({ observer, problems }) =>
       !observer && problems.length < own.problems.length && problems.every((each) => own.problems.includes(each)),
@@ -37,12 +37,16 @@ export function fitterOf(own: Member, others: readonly Member[]): Member | undef
 /**
  * Returns the verdicts that this instance shares with the others. `down` is included only while its own network works.
  */
-export function sightingsOf(state: State, now: At, measure: (host: string) => Omit<Sighting, 'verdict'>): Sightings {
+export function sharedVerdictsOf(
+  state: State,
+  now: At,
+  measure: (host: string) => Omit<SharedVerdict, 'verdict'>,
+): SharedVerdicts {
   const { at, referencesAnswer } = roundOf(state)
   if (elapsedMs(at, now) > 2 * state.policy.intervalMs) return {}
-  const hosts: Record<string, Sighting> = {}
+  const hosts: Record<string, SharedVerdict> = {}
   for (const seen of Object.values(state.hostsNow)) {
-    const verdict = testimony(seen)
+    const verdict = sharedVerdict(seen)
     if (verdict === 'unknown' || (verdict === 'down' && referencesAnswer !== true)) continue
     hosts[seen.host] = { verdict, ...measure(seen.host) }
   }
@@ -50,7 +54,7 @@ export function sightingsOf(state: State, now: At, measure: (host: string) => Om
 }
 
 /** A single reply from the kernel proves the host alive, even though the `wedged` verdict needs several rounds. */
-function testimony({ verdict, wedgedRounds }: HostNow): HostNow['verdict'] {
+function sharedVerdict({ verdict, wedgedRounds }: HostNow): HostNow['verdict'] {
   return wedgedRounds > 0 && verdict !== 'up' ? 'wedged' : verdict
 }
 
@@ -74,7 +78,9 @@ export function mismatchOf(own: Member, others: readonly Member[]): string | und
       ...(other.version === own.version
         ? []
         : [`${other.name} runs version ${other.version}, ${own.name} ${own.version}.`]),
-      ...(parts.length === 0 ? [] : [`The configurations of ${own.name} and ${other.name} differ in ${few(parts)}.`]),
+      ...(parts.length === 0
+        ? []
+        : [`The configurations of ${own.name} and ${other.name} differ in ${abbreviatedList(parts)}.`]),
     ]
   })
   return sentences.length === 0 ? undefined : sentences.join(' ')
@@ -94,7 +100,7 @@ export function degradationOf(
   for (const { name, problems } of others) {
     // A problem that the leader also has is covered by its own alert.
     const theirs = problems.filter((problem) => !own.problems.includes(problem))
-    if (theirs.length > 0) sentences.push(`${name} ${few(theirs)}.`)
+    if (theirs.length > 0) sentences.push(`${name} ${abbreviatedList(theirs)}.`)
   }
   if (others.length < witnesses) {
     sentences.push(

@@ -1,13 +1,13 @@
 import { isRecord } from '../json.ts'
 import { type At, elapsedMs, later } from '../time.ts'
-import type { Head } from './records.ts'
+import type { HeadRecord } from './records.ts'
 
 // Timestamps cannot be compared across machines, because monotonic clocks are unrelated and wall clocks may differ by
 // hours. Rows in etcd therefore use "pair time", which each leader continues from its predecessor on its own monotonic
 // clock.
 
 /** Maps pair time to local time: pair time was `pairMs` at the local instant `at`. */
-export type Anchor = {
+export type TimeAnchor = {
   readonly pairMs: number
   readonly at: At
   /** Whether the anchor was estimated from the wall clock, because no leader has been seen in this boot. */
@@ -16,7 +16,7 @@ export type Anchor = {
 
 const BEFORE_THIS_BOOT = 'before-this-boot'
 
-export function pairMsAt({ pairMs, at }: Anchor, now: At): number {
+export function pairMsAt({ pairMs, at }: TimeAnchor, now: At): number {
   return pairMs + elapsedMs(at, now)
 }
 
@@ -25,7 +25,12 @@ export function pairMsAt({ pairMs, at }: Anchor, now: At): number {
  * maximum age of the head, if known. The result underestimates elapsed time, so that no off time or grace period is cut
  * short.
  */
-export function anchored(known: Anchor | undefined, head: Head, now: At, maxAgeMs: number | undefined): Anchor {
+export function updateAnchor(
+  known: TimeAnchor | undefined,
+  head: HeadRecord,
+  now: At,
+  maxAgeMs: number | undefined,
+): TimeAnchor {
   const measured = { pairMs: head.pairMs, at: now, isGuess: false }
   if (known === undefined || known.at.bootId !== now.bootId) {
     if (maxAgeMs !== undefined) return measured
@@ -42,7 +47,7 @@ export function anchored(known: Anchor | undefined, head: Head, now: At, maxAgeM
 const TOLERANCE_MS = 1_000
 
 /** Serializes a row for etcd, converting its timestamps to pair time. */
-export function encodeRow(row: unknown, anchor: Anchor, now: At): string {
+export function encodeRow(row: unknown, anchor: TimeAnchor, now: At): string {
   const nowMs = pairMsAt(anchor, now)
   return JSON.stringify(row, (_field, value: unknown) => {
     if (!isInstant(value)) return value
@@ -52,7 +57,7 @@ export function encodeRow(row: unknown, anchor: Anchor, now: At): string {
 }
 
 /** Parses a row from etcd, converting its timestamps to local time. Returns undefined if it is not JSON. */
-export function decodeRow(text: string, anchor: Anchor, now: At): unknown {
+export function decodeRow(text: string, anchor: TimeAnchor, now: At): unknown {
   try {
     return JSON.parse(text, (_field, value: unknown) =>
       isRecord(value) && typeof value.$pairMs === 'number' ? localInstant(value.$pairMs, anchor, now) : value,
@@ -66,7 +71,7 @@ export function decodeRow(text: string, anchor: Anchor, now: At): unknown {
  * Converts pair time to local time. An instant that was not measured in this boot is assigned to an earlier boot, so
  * that the rules for reboots apply.
  */
-export function localInstant(pairMs: number, anchor: Anchor, now: At): At {
+export function localInstant(pairMs: number, anchor: TimeAnchor, now: At): At {
   const at = later(now, pairMs - pairMsAt(anchor, now))
   return anchor.isGuess || at.monoMs < 0 ? { ...at, bootId: BEFORE_THIS_BOOT, monoMs: pairMs } : at
 }

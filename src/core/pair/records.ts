@@ -1,5 +1,5 @@
 import { isRecord, parseJsonObject } from '../json.ts'
-import type { Sighting, Sightings } from '../state/features/pair.ts'
+import type { SharedVerdict, SharedVerdicts } from '../state/features/pair.ts'
 
 // This file defines the records that the instances store in etcd under the configured prefix. Readers ignore unknown
 // fields.
@@ -23,7 +23,7 @@ export type Entries = ReadonlyMap<string, string>
 export type Leader = { readonly name: string; readonly lease: string; readonly url?: string }
 
 /** The record that the leader rewrites in every transaction. */
-export type Head = {
+export type HeadRecord = {
   readonly format: number
   /** A transaction counter that spans all terms. If it decreases, etcd was restored from a backup. */
   readonly count: number
@@ -54,7 +54,7 @@ export type Member = {
 }
 
 /** The probe results of an instance. `round` distinguishes a new report from the previous one. */
-export type Report = { readonly round: number; readonly hosts: Sightings }
+export type ProbeReportRecord = { readonly round: number; readonly hosts: SharedVerdicts }
 
 function parse(text: string | undefined, types: Readonly<Record<string, string>>) {
   const value = text === undefined ? undefined : parseJsonObject(text)
@@ -66,10 +66,10 @@ export function parseLeader(text: string | undefined): Leader | undefined {
   return parse(text, { name: 'string', lease: 'string', url: 'string|undefined' }) as Leader | undefined
 }
 
-export function parseHead(text: string | undefined): Head | undefined {
+export function parseHead(text: string | undefined): HeadRecord | undefined {
   const numbers = { count: 'number', rowsAt: 'number', sinceMs: 'number', pairMs: 'number', wallMs: 'number' }
   const head = parse(text, { ...numbers, whole: 'boolean', by: 'string' })
-  return head?.format === FORMAT ? (head as Head) : undefined
+  return head?.format === FORMAT ? (head as HeadRecord) : undefined
 }
 
 export function parseMember(text: string): Member | undefined {
@@ -84,12 +84,12 @@ export function parseMember(text: string): Member | undefined {
   return Array.isArray(member?.problems) && isRecord(member.settings) ? (member as Member) : undefined
 }
 
-export function parseReport(text: string | undefined): Sightings {
+export function parseReport(text: string | undefined): SharedVerdicts {
   const hosts = parse(text, {})?.hosts
   return isRecord(hosts) ? Object.fromEntries(Object.entries(hosts).filter(isSighting)) : {}
 }
 
-function isSighting(entry: [string, unknown]): entry is [string, Sighting] {
+function isSighting(entry: [string, unknown]): entry is [string, SharedVerdict] {
   const [, seen] = entry
   if (!isRecord(seen) || typeof seen.loss !== 'number' || typeof (seen.answerMs ?? 0) !== 'number') return false
   return seen.verdict === 'up' || seen.verdict === 'wedged' || seen.verdict === 'down'

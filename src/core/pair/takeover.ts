@@ -1,9 +1,9 @@
-import { putLeg, slowestMs } from '../operations/command.ts'
+import { putLeg, slowestCommandMsOf } from '../operations/command.ts'
 import { list } from '../phrase.ts'
 import type { Draft } from '../state/draft.ts'
 import {
   type Leg,
-  OFF_LEAVES_WITHIN_MS,
+  OFF_SEND_DEADLINE_MS,
   OPERATION_NAMES,
   outletKey,
   type PowerOperation,
@@ -14,20 +14,23 @@ import type { State, Takeover } from '../state/types.ts'
 import { type At, later, reached } from '../time.ts'
 
 /** The number of takeovers that counts as flapping: one more than a rolling restart of three instances can cause. */
-export const FLAPS = 4
-export const FLAPS_WITHIN_MS = 1_800_000
+export const FLAPPING_TAKEOVERS = 4
+export const FLAPPING_WINDOW_MS = 1_800_000
 
 /** Records the takeover and the outlets that the former leader may still switch. It runs before the restart path. */
-export function inherit(draft: Draft, { name, from, leaseMs }: Takeover): void {
+export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover): void {
   const { inheritedDebts = {}, takeovers = [] } = metaOf(draft.state)
   const debts = Object.fromEntries(Object.entries(inheritedDebts).filter(([, { until }]) => !reached(until, draft.now)))
-  for (const { operation, leg } of cutLegs(draft.state)) {
+  for (const { operation, leg } of legsPossiblyOff(draft.state)) {
     const heldMs = leg.offConfirmedAt === undefined ? 0 : sinceMs(draft.state, leg.offConfirmedAt, draft.now)
     // The former leader needs one lease period to notice, then one command to read the outlet and one to switch it.
-    const leftMs = Math.max(0, operation.holdMs - heldMs) + leaseMs + 2 * slowestMs(draft, leg)
+    const leftMs = Math.max(0, operation.holdMs - heldMs) + leaseMs + 2 * slowestCommandMsOf(draft, leg)
     debts[outletKey(leg.ref)] = { operation: operation.id, until: later(draft.now, leftMs) }
   }
-  draft.putMeta({ inheritedDebts: debts, takeovers: from === undefined ? [] : [...takeovers, draft.now].slice(-FLAPS) })
+  draft.putMeta({
+    inheritedDebts: debts,
+    takeovers: from === undefined ? [] : [...takeovers, draft.now].slice(-FLAPPING_TAKEOVERS),
+  })
   const open = Object.values(draft.state.intents).filter(({ barrier }) => barrier !== 'checking')
   for (const { legs } of open) for (const leg of legs) forgetReading(draft, leg)
   const names = list(open.map(({ kind, target }) => `the ${OPERATION_NAMES[kind]} of ${target}`))
@@ -37,7 +40,7 @@ export function inherit(draft: Draft, { name, from, leaseMs }: Takeover): void {
 }
 
 /** Returns the outlets that a running power cycle may have turned off. */
-export function cutLegs(state: State): { operation: PowerOperation; leg: Leg }[] {
+export function legsPossiblyOff(state: State): { operation: PowerOperation; leg: Leg }[] {
   return Object.values(state.intents)
     .filter(({ kind }) => kind === 'cycle')
     .flatMap((operation) =>
@@ -60,8 +63,8 @@ function forgetReading(draft: Draft, { ref }: Leg): void {
  * Extends the time in which an OFF may take effect. Unlike a process that has exited, a former leader may still send
  * the last OFF that etcd allowed.
  */
-export function extendLanding(draft: Draft): void {
-  const leavesMs = draft.state.policy.offLeavesWithinMs ?? OFF_LEAVES_WITHIN_MS
+export function extendOffUncertainty(draft: Draft): void {
+  const leavesMs = draft.state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS
   for (const { id, legs } of Object.values(draft.state.intents)) {
     for (const [index, { offMayLandUntil }] of legs.entries()) {
       if (offMayLandUntil !== undefined) putLeg(draft, id, index, { offMayLandUntil: later(offMayLandUntil, leavesMs) })
@@ -71,5 +74,5 @@ export function extendLanding(draft: Draft): void {
 
 export function isFlapping(state: State, now: At): boolean {
   const { takeovers = [] } = metaOf(state)
-  return takeovers.filter((at) => sinceMs(state, at, now) < FLAPS_WITHIN_MS).length >= FLAPS
+  return takeovers.filter((at) => sinceMs(state, at, now) < FLAPPING_WINDOW_MS).length >= FLAPPING_TAKEOVERS
 }

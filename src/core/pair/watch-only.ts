@@ -2,7 +2,7 @@ import { OWN_ALERTS } from '../alert-catalog/table.ts'
 import { announce } from '../alerts/own/announce.ts'
 import type { EventCode } from '../codes.ts'
 import { observe } from '../decide.ts'
-import { voidAfterGap } from '../evidence/observe.ts'
+import { discardEvidenceAfterStall } from '../evidence/observe.ts'
 import { append } from '../long-lists.ts'
 import { answer } from '../orders/answer.ts'
 import { hostsOn } from '../power/outlets.ts'
@@ -21,7 +21,7 @@ import { isShared, LOCAL_ALERTS } from './rows.ts'
  * Matches the events that are based on this instance's own observations. Other events would repeat, because they depend
  * on rows that only the leader writes.
  */
-const SEEN_HERE = /^(?:host-|probe-|self-isolated|power-device-|high-power|watchdog-|store-|configuration-)/
+const LOCAL_EVENT_CODES = /^(?:host-|probe-|self-isolated|power-device-|high-power|watchdog-|store-|configuration-)/
 const SHARED_ALERTS = Object.keys(OWN_ALERTS).filter((name) => !LOCAL_ALERTS.has(name))
 
 /**
@@ -32,7 +32,7 @@ export function watchOnly(state: State, input: Input, now: At): Decision {
   const draft = new Draft(state, now)
   const { pair } = roundOf(state)
   const isDetached = pair?.role === 'detached'
-  voidAfterGap(draft)
+  discardEvidenceAfterStall(draft)
   switch (input.kind) {
     case 'operator':
     case 'update-order':
@@ -62,7 +62,7 @@ function observeOnly(draft: Draft, input: Input, isDetached: boolean): void {
     if (isKept) draft.put(change.collection, change.key, change.value)
   }
   const isOurs = (code: EventCode) =>
-    input.kind === 'noted' || SEEN_HERE.test(code) || (isDetached && code.startsWith('ups-'))
+    input.kind === 'noted' || LOCAL_EVENT_CODES.test(code) || (isDetached && code.startsWith('ups-'))
   append(
     draft.events,
     seen.events.filter(({ code }) => isOurs(code)),

@@ -1,4 +1,4 @@
-import { isUs } from '../cluster/feeds.ts'
+import { isWatchdogGuest } from '../cluster/feeds.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import type { PatchRun } from './run.ts'
 
@@ -24,13 +24,13 @@ export function inventoryOf(
   )
   // Ansible patterns cannot distinguish a host from a group with the same name, and `localhost` is the control machine.
   const reserved = ['', 'all', 'ungrouped', 'localhost', ...all.flatMap(({ groups }) => groups)]
-  const names = tally([...reserved, ...all.map(({ guest }) => plain(guest.name))])
+  const names = tally([...reserved, ...all.map(({ guest }) => sanitizeName(guest.name))])
   const addresses = tally(all.flatMap(({ guest }) => (guest.running === false ? [] : guest.addresses)))
   const rank = (guest: GuestModel) => (runsWatchdog(guest, ownAddresses) ? 2 : hasTag(guest, 'canary') ? 0 : 1)
   return all
     .toSorted((a, b) => rank(a.guest) - rank(b.guest) || a.guest.vmid - b.guest.vmid)
     .map(({ cluster, guest, groups }) => {
-      const name = plain(guest.name)
+      const name = sanitizeName(guest.name)
       // An address that two guests share could lead Ansible to the one that has no snapshot.
       const own = guest.addresses.filter(
         (each) => (addresses.get(each) ?? 0) <= Number(guest.running !== false) && !DOCKER_BRIDGE.test(each),
@@ -42,10 +42,10 @@ export function inventoryOf(
         vars: {
           ...(address === undefined ? {} : { ansible_host: address }),
           proxmox_cluster: cluster,
-          proxmox_node: plain(guest.node),
+          proxmox_node: sanitizeName(guest.node),
           proxmox_vmid: guest.vmid,
           proxmox_kind: guest.type,
-          proxmox_tags: guest.tags.map(plain),
+          proxmox_tags: guest.tags.map(sanitizeName),
           ...(UNPATCHABLE.test(guest.ostype ?? '') ? { proxmox_unpatchable: `its system is ${guest.ostype}` } : {}),
         },
       }
@@ -61,7 +61,8 @@ export function mayBePatched(
   guest: GuestModel,
   { cluster, guests }: Pick<ClusterModel, 'cluster' | 'guests'>,
 ): boolean {
-  const isNamed = (each: GuestModel, name: string) => name === plain(each.name) || name === longName(cluster, each)
+  const isNamed = (each: GuestModel, name: string) =>
+    name === sanitizeName(each.name) || name === longName(cluster, each)
   return runs
     .flatMap((run) => (run.state === 'running' ? run.guests : []))
     .filter(({ state }) => state === 'running')
@@ -69,11 +70,11 @@ export function mayBePatched(
 }
 
 function longName(cluster: string, { name, type, vmid }: GuestModel): string {
-  return `${plain(name) || type}_${plain(cluster)}_${vmid}`
+  return `${sanitizeName(name) || type}_${sanitizeName(cluster)}_${vmid}`
 }
 
 export function runsWatchdog(guest: GuestModel, ownAddresses: readonly string[]): boolean {
-  return isUs(
+  return isWatchdogGuest(
     guest,
     ownAddresses.filter((address) => !DOCKER_BRIDGE.test(address)),
   )
@@ -97,7 +98,7 @@ function groupsOf(cluster: string, guest: GuestModel): string[] {
 /**
  * Replaces unsafe characters, because Ansible evaluates templates in inventory values. Proxmox allows no others anyway.
  */
-function plain(text: string): string {
+function sanitizeName(text: string): string {
   return text.replaceAll(/^-|[^\w.+-]/g, '_')
 }
 

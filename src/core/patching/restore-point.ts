@@ -1,5 +1,5 @@
 import type { GuestModel } from '../cluster/model-types.ts'
-import { spell } from '../phrase.ts'
+import { durationText } from '../phrase.ts'
 import type { Result } from '../result.ts'
 import type { At } from '../time.ts'
 import { shellWord } from '../visible.ts'
@@ -42,7 +42,7 @@ export function usableBackup(backups: readonly StoredBackup[], maxAgeMs: number,
   if (ageMs <= maxAgeMs) return { ok: true, volume: newest.volume }
   return {
     ok: false,
-    sentence: `Its newest verified backup is ${spell(ageMs)} old, and the limit is ${spell(maxAgeMs)}.`,
+    sentence: `Its newest verified backup is ${durationText(ageMs)} old, and the limit is ${durationText(maxAgeMs)}.`,
   }
 }
 

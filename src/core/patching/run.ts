@@ -1,4 +1,4 @@
-import { count, spell } from '../phrase.ts'
+import { count, durationText } from '../phrase.ts'
 import { type At, elapsedMs } from '../time.ts'
 
 export const PATCH_STATES = [
@@ -85,7 +85,7 @@ export function summaryOf({ state, guests, error, startedAt, reportedAt }: Patch
   const troubled = guests.filter((guest) => !isDone(guest) && guest.state !== 'waiting')
   return [
     state === 'succeeded'
-      ? `Guest patching finished: ${count(guests.length, 'guest')} checked in ${spell(elapsedMs(startedAt, reportedAt))}.`
+      ? `Guest patching finished: ${count(guests.length, 'guest')} checked in ${durationText(elapsedMs(startedAt, reportedAt))}.`
       : `Guest patching stopped ${guests.length === 0 ? 'before its first guest' : `with ${progress} done`}.`,
     error,
     ...troubled.slice(0, MAX_EXPLAINED).map(troubleOf),

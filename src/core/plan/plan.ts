@@ -1,7 +1,7 @@
 import type { GuardCode, Hold } from '../codes.ts'
 import { decide } from '../decide.ts'
 import { refusalsFor } from '../guards/evaluate.ts'
-import { list, spell } from '../phrase.ts'
+import { durationText, list } from '../phrase.ts'
 import { hostOf, operationOn } from '../power/arbiter.ts'
 import { type Explanation, explainHost, unresponsiveIn } from '../recovery/explain.ts'
 import { describeAction } from '../state/features/cluster-actions.ts'
@@ -89,7 +89,7 @@ function describeCommand({ op, ref, armSeconds }: Command): string {
     case 'read':
       return `read outlet ${key}`
     case 'arm':
-      return `arm the timer inside ${ref.device} to turn outlet ${ref.outlet} on after ${spell((armSeconds ?? 0) * 1000)}`
+      return `arm the timer inside ${ref.device} to turn outlet ${ref.outlet} on after ${durationText((armSeconds ?? 0) * 1000)}`
     case 'disarm':
       return `disarm the timer inside ${ref.device} for outlet ${ref.outlet}`
     case 'off':

@@ -10,21 +10,21 @@ import {
   type PowerRequest,
 } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import { firsts, policyIndex } from '../state/policy-index.ts'
+import { indexByName, policyIndex } from '../state/policy-index.ts'
 import { operationsIn, requestsIn } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
 import { levelFor } from './level.ts'
-import { deviceOf, offByUs } from './outlets.ts'
+import { deviceOf, outletsOffOnRequest } from './outlets.ts'
 import { describeRequest, endRequest, winnerOf } from './requests.ts'
 
 /** The prefix before `DEVICE/OUTLET` in a target that is an outlet rather than a host. */
-export const OUTLET = 'outlet:'
+export const OUTLET_PREFIX = 'outlet:'
 
 /** Returns the start of a message, such as `Outlet strip/1 of pve2 is` or `Outlets a/1 and b/1 of pve2 are`. */
-export function outletsAre({ target, legs }: PowerOperation): string {
+export function outletSubjectPhrase({ target, legs }: PowerOperation): string {
   const keys = list(legs.map(({ ref }) => outletKey(ref)))
-  const of = target.startsWith(OUTLET) ? '' : ` of ${target}`
+  const of = target.startsWith(OUTLET_PREFIX) ? '' : ` of ${target}`
   return legs.length === 1 ? `Outlet ${keys}${of} is` : `Outlets ${keys}${of} are`
 }
 
@@ -34,7 +34,7 @@ export function arbitrate(draft: Draft): void {
   const operated = operationsByTarget(draft.state.intents)
   for (const target of requested) arbitrateTarget(draft, target)
   for (const target of operated.keys()) if (!requested.has(target)) arbitrateTarget(draft, target)
-  returnWhatIsOff(draft)
+  restoreExpiredOffs(draft)
 }
 
 const requestedTargets = derived((requests: State['claims']): ReadonlySet<string> => {
@@ -47,21 +47,21 @@ export function arbitrateTarget(draft: Draft, target: string): void {
   const winner = winnerOf(draft.state, target)
   const live = operationOn(draft.state, target)
   if (live !== undefined) {
-    steer(draft, live, winner)
+    followWinningRequest(draft, live, winner)
     return
   }
   if (winner === undefined) return
   if (winner.goal === 'off' && isOff(draft.state, winner)) return
-  begin(draft, winner)
+  beginOperation(draft, winner)
 }
 
 /** Adapts a running operation to the request that now has priority, without leaving the host partly switched. */
-function steer(draft: Draft, operation: PowerOperation, winner: PowerRequest | undefined): void {
+function followWinningRequest(draft: Draft, operation: PowerOperation, winner: PowerRequest | undefined): void {
   if (winner?.id === operation.claim.id) return
   const own = draft.state.claims[operation.claim.id]
   if (winner !== undefined && (own === undefined || winner.purpose !== own.purpose || winner.goal !== own.goal)) {
-    if (winner.goal === 'off') return convert(draft, operation, 'off', winner)
-    if (winner.goal === 'on' && operation.kind === 'off') return convert(draft, operation, 'on', winner)
+    if (winner.goal === 'off') return convertOperation(draft, operation, 'off', winner)
+    if (winner.goal === 'on' && operation.kind === 'off') return convertOperation(draft, operation, 'on', winner)
     if (winner.goal === 'on' && operation.kind === 'cycle')
       return endEarly(draft, operation, 'outranked', describeRequest(winner))
   }
@@ -76,7 +76,7 @@ function endEarly(draft: Draft, operation: PowerOperation, code: string, sentenc
 /**
  * Converts an operation to serve a higher-priority request, keeping the record of what was already done to the outlets.
  */
-function convert(draft: Draft, operation: PowerOperation, kind: 'off' | 'on', request: PowerRequest): void {
+function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' | 'on', request: PowerRequest): void {
   if (kind === 'off' && subjectOf(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
     // These outlets no longer belong to the target. They are turned on, and a new operation turns the right ones off.
     return endEarly(draft, operation, 'outranked', describeRequest(request))
@@ -117,7 +117,7 @@ export function operationOn(state: State, target: string): PowerOperation | unde
 }
 
 const operationsByTarget = derived((operations: State['intents']) =>
-  firsts(operationsIn(operations), ({ target }) => target),
+  indexByName(operationsIn(operations), ({ target }) => target),
 )
 
 export function hostOf(state: State, target: string): HostPolicy | undefined {
@@ -126,13 +126,13 @@ export function hostOf(state: State, target: string): HostPolicy | undefined {
 
 /** Returns the host that the guards are checked against. A bare outlet is represented as a host without probes. */
 export function subjectOf(state: State, target: string): HostPolicy | undefined {
-  if (!target.startsWith(OUTLET)) return hostOf(state, target)
+  if (!target.startsWith(OUTLET_PREFIX)) return hostOf(state, target)
   return {
     name: target,
     address: '',
     cluster: '',
     channels: [],
-    levels: [[refOf(target.slice(OUTLET.length))]],
+    levels: [[refOf(target.slice(OUTLET_PREFIX.length))]],
     mappingHash: target,
     runsHere: false,
     offHoldMs: state.policy.offHoldMs,
@@ -142,11 +142,11 @@ export function subjectOf(state: State, target: string): HostPolicy | undefined 
 }
 
 function isOff(state: State, request: PowerRequest): boolean {
-  return offByUs(state.outlets).some(({ offOnPurpose }) => offOnPurpose?.claim === request.id)
+  return outletsOffOnRequest(state.outlets).some(({ offOnPurpose }) => offOnPurpose?.claim === request.id)
 }
 
 /** Records a new power operation. Nothing is sent to a device in this step. */
-function begin(draft: Draft, request: PowerRequest): void {
+function beginOperation(draft: Draft, request: PowerRequest): void {
   const subject = subjectOf(draft.state, request.target)
   const level = subject === undefined ? 0 : (levelFor(draft.state, subject, 0, request.purpose) ?? 0)
   const off = request.goal === 'on' ? offOutlets(draft.state, request.target, subject) : []
@@ -233,13 +233,13 @@ function newLeg(draft: Draft, { goal }: PowerRequest, ref: DeviceRef): Leg {
 }
 
 /** Turns outlets back on once the request that kept them off has ended. */
-function returnWhatIsOff(draft: Draft): void {
-  for (const outlet of offByUs(draft.state.outlets)) {
+function restoreExpiredOffs(draft: Draft): void {
+  for (const outlet of outletsOffOnRequest(draft.state.outlets)) {
     const off = outlet.offOnPurpose
     if (off === undefined || draft.state.claims[off.claim] !== undefined) continue
     if (operationOn(draft.state, off.target) !== undefined || winnerOf(draft.state, off.target) !== undefined) continue
     if (deviceOf(draft.state, refOf(outlet.key).device) === undefined) {
-      orphan(draft, outlet.key, off.by)
+      reportOrphanedOutlet(draft, outlet.key, off.by)
       continue
     }
     const request: PowerRequest = {
@@ -255,11 +255,11 @@ function returnWhatIsOff(draft: Draft): void {
       madeAt: draft.now,
     }
     draft.put('claims', request.id, request)
-    begin(draft, request)
+    beginOperation(draft, request)
   }
 }
 
-function orphan(draft: Draft, key: string, by: string): void {
+function reportOrphanedOutlet(draft: Draft, key: string, by: string): void {
   draft.put('outlets', key, undefined)
   draft.report(
     'breadcrumb-orphaned',

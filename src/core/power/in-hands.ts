@@ -3,12 +3,12 @@ import { outletKey } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { requestsIn } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
-import { OUTLET } from './arbiter.ts'
+import { OUTLET_PREFIX } from './arbiter.ts'
 import { offOnPurposeIn } from './outlets.ts'
 
 /** Reports whether maintenance, an update, a requested OFF or the power failure plan has taken over the host. */
-export function isInHands(state: State, host: HostPolicy): boolean {
-  const takenBy = takenOverIn(state.claims)
+export function isManagedElsewhere(state: State, host: HostPolicy): boolean {
+  const takenBy = takenOverTargets(state.claims)
   return (takenBy !== undefined && isTakenOver(host, takenBy)) || offOnPurposeIn(state)(host)
 }
 
@@ -16,7 +16,7 @@ export function isInHands(state: State, host: HostPolicy): boolean {
  * The targets that a request other than recovery has taken over or wants off. Pauses are excluded, because they do not
  * suppress alerts.
  */
-const takenOverIn = derived((requests: State['claims']): ReadonlySet<string> | undefined => {
+const takenOverTargets = derived((requests: State['claims']): ReadonlySet<string> | undefined => {
   const targets = new Set<string>()
   for (const request of requestsIn(requests)) {
     if (request.purpose === 'recovery') continue
@@ -28,5 +28,5 @@ const takenOverIn = derived((requests: State['claims']): ReadonlySet<string> | u
 
 export function isTakenOver(host: HostPolicy, targets: ReadonlySet<string>): boolean {
   if (targets.has(host.name) || targets.has('*')) return true
-  return host.levels.some((level) => level.some((ref) => targets.has(`${OUTLET}${outletKey(ref)}`)))
+  return host.levels.some((level) => level.some((ref) => targets.has(`${OUTLET_PREFIX}${outletKey(ref)}`)))
 }

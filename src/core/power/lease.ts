@@ -15,12 +15,12 @@ export function holdLease(
 ): void {
   const until = { renewedAt: draft.now, ttlMs: TTL_MS }
   if (held === undefined) makeRequest(draft, { ...fields, goal: 'hands-off', until })
-  else if (isAged(held, draft)) draft.put('claims', held.id, { ...held, revision: held.revision + 1, until })
+  else if (needsRenewal(held, draft)) draft.put('claims', held.id, { ...held, revision: held.revision + 1, until })
   draft.wakeIn(RENEW_AFTER_MS)
 }
 
 /** A lease from an earlier boot is renewed at once, because its age is unknown. */
-function isAged({ until }: PowerRequest, { now }: Draft): boolean {
+function needsRenewal({ until }: PowerRequest, { now }: Draft): boolean {
   if (until === 'release' || !('renewedAt' in until)) return true
   return until.renewedAt.bootId !== now.bootId || elapsedMs(until.renewedAt, now) >= RENEW_AFTER_MS
 }

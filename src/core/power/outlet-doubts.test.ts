@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { calm, POLICY } from '../../../test/faces/situation.ts'
+import { healthySiteState, POLICY } from '../../../test/faces/situation.ts'
 import { decide } from '../decide.ts'
 import { apply } from '../state/apply.ts'
 import { initialState } from '../state/initial.ts'
 import type { HostPolicy, Policy } from '../state/policy.ts'
 import type { HostRecord, Input, Pin, State } from '../state/types.ts'
-import { hostsCalled, type OutletFacts, outletDoubts } from './outlet-doubts.ts'
+import { hostsNamedBy, type OutletFacts, outletConflicts } from './outlet-doubts.ts'
 
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
 const [MODEL] = POLICY.hosts as [HostPolicy]
@@ -28,7 +28,7 @@ function doubts(hosts: Parameters<typeof policyOf>[0], pins: readonly Pin[], rec
     pins: Object.fromEntries(pins.map((each) => [each.device, each])),
     hosts: records,
   }
-  return facts.policy.hosts.flatMap((host) => outletDoubts(facts, host)).map(({ sentence }) => sentence)
+  return facts.policy.hosts.flatMap((host) => outletConflicts(facts, host)).map(({ sentence }) => sentence)
 }
 
 describe('hostsCalled', () => {
@@ -53,7 +53,7 @@ describe('hostsCalled', () => {
     ['TP-LINK_Smart Plug_ABCD', []],
     ['', []],
   ])('the outlet name %j is matched to the expected hosts', (alias, hosts) => {
-    expect(hostsCalled(policy, alias)).toEqual(hosts)
+    expect(hostsNamedBy(policy, alias)).toEqual(hosts)
   })
 })
 
@@ -103,13 +103,13 @@ test('after a strip is replaced by a smaller one, its extra outlets are forgotte
     return { kind: 'device-read', device: 'strip', identity, readings: Object.fromEntries(readings), areAll: true }
   }
   const pve4 = POLICY.hosts.find(({ name }) => name === 'pve4') as HostPolicy
-  let state = step(calm({ pins: {} }), read('LARGE', 6))
-  expect(outletDoubts(state, pve4)).toEqual([])
+  let state = step(healthySiteState({ pins: {} }), read('LARGE', 6))
+  expect(outletConflicts(state, pve4)).toEqual([])
   state = step(state, read('SMALL', 3))
-  expect(outletDoubts(state, pve4)).toEqual([])
+  expect(outletConflicts(state, pve4)).toEqual([])
   state = step(state, { kind: 'operator', order: { by: 'op', order: 'accept-device', device: 'strip' } })
   state = step(state, read('SMALL', 3))
-  expect(outletDoubts(state, pve4)).toMatchObject([{ code: 'outlet-missing' }])
+  expect(outletConflicts(state, pve4)).toMatchObject([{ code: 'outlet-missing' }])
   expect(Object.keys(state.devicesNow.strip?.readings ?? {})).toEqual(['0', '1', '2'])
 })
 
@@ -124,15 +124,15 @@ describe('migrating a state from before proven outlets were stored', () => {
     ['recovered, and doubted since', { cycleTimes: [at(-9_000)], mappingSuspect: suspect }, false],
     ['never switched', {}, false],
   ])('%s', (_, part, trusted) => {
-    const stored = calm({
+    const stored = healthySiteState({
       pins: { strip: pin('strip', ['pve4', 'pve2']) },
       hosts: { pve1: { host: 'pve1', cycleTimes: [], ...part } },
     })
     const started: Input = { kind: 'started', breadcrumbs: [] }
     const state = step(initialState(stored, POLICY, at(0)), started)
-    expect(outletDoubts(state, MODEL)).toHaveLength(trusted ? 0 : 1)
+    expect(outletConflicts(state, MODEL)).toHaveLength(trusted ? 0 : 1)
     // After the migration, earlier cycles no longer count as proof.
     const later = step({ ...state, hosts: { pve1: { host: 'pve1', cycleTimes: [at(0)] } } }, started)
-    expect(outletDoubts(later, MODEL)).toHaveLength(1)
+    expect(outletConflicts(later, MODEL)).toHaveLength(1)
   })
 })

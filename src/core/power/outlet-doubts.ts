@@ -6,7 +6,7 @@ import { allOutlets, policyIndex } from '../state/policy-index.ts'
 import type { Pin, State } from '../state/types.ts'
 
 /** A conflict between a host's configured outlet and what the device reports. */
-export type OutletDoubt = {
+export type OutletConflict = {
   readonly code: 'outlet-missing' | 'outlet-name-mismatch'
   readonly ref: DeviceRef
   readonly sentence: string
@@ -19,28 +19,28 @@ export type OutletDoubt = {
 export type OutletFacts = Pick<State, 'policy' | 'pins' | 'hosts'>
 
 /** Returns the conflicts of a host's outlets, optionally on one device only. A device that was never read has none. */
-export function outletDoubts(facts: OutletFacts, host: HostPolicy, device?: string): OutletDoubt[] {
-  const doubts: OutletDoubt[] = []
+export function outletConflicts(facts: OutletFacts, host: HostPolicy, device?: string): OutletConflict[] {
+  const doubts: OutletConflict[] = []
   for (const level of host.levels) {
     for (const ref of level) {
       if (device !== undefined && ref.device !== device) continue
-      const doubt = outletDoubt(facts, host, ref)
+      const doubt = outletConflict(facts, host, ref)
       if (doubt !== undefined) doubts.push(doubt)
     }
   }
   return doubts
 }
 
-export function outletDoubt(facts: OutletFacts, host: HostPolicy, ref: DeviceRef): OutletDoubt | undefined {
+export function outletConflict(facts: OutletFacts, host: HostPolicy, ref: DeviceRef): OutletConflict | undefined {
   const pin = facts.pins[ref.device]
   if (pin === undefined) return undefined
   if (pin.outlets !== undefined && !pin.outlets.includes(ref.outlet)) {
-    const has = [`${ref.device} has ${spanOf(pin.outlets)}`, ...countedFrom0(pin)].join('; ')
+    const has = [`${ref.device} has ${describeOutletRange(pin.outlets)}`, ...zeroBasedHint(pin)].join('; ')
     const sentence = `There is no outlet ${outletKey(ref)}, which is configured for ${host.name}: ${has}.`
     return { code: 'outlet-missing', ref, sentence }
   }
   if (facts.hosts[host.name]?.provenOutlets?.includes(outletKey(ref)) === true) return undefined
-  const sentence = contradiction(facts.policy, pin, host, ref)
+  const sentence = describeNameConflict(facts.policy, pin, host, ref)
   return sentence === undefined ? undefined : { code: 'outlet-name-mismatch', ref, sentence }
 }
 
@@ -48,7 +48,7 @@ export function outletDoubt(facts: OutletFacts, host: HostPolicy, ref: DeviceRef
  * Describes a name conflict: the outlet has another host's name, or it names no host while another outlet has this
  * host's name.
  */
-function contradiction(policy: Policy, pin: Pin, host: HostPolicy, ref: DeviceRef): string | undefined {
+function describeNameConflict(policy: Policy, pin: Pin, host: HostPolicy, ref: DeviceRef): string | undefined {
   const named = hostsByOutlet(policy, pin)
   if (named.size === 0) return undefined
   const called = named.get(ref.outlet) ?? []
@@ -58,7 +58,7 @@ function contradiction(policy: Policy, pin: Pin, host: HostPolicy, ref: DeviceRe
     ([outlet, hosts]) => hosts.includes(host.name) && !own.has(outletKey({ device: ref.device, outlet })),
   ) ?? [undefined]
   const hints = [
-    ...countedFrom0(pin),
+    ...zeroBasedHint(pin),
     ...(better === undefined ? [] : [`“${pin.aliases[better]}” is ${ref.device}/${better}`]),
   ]
   const hint = hints.length === 0 ? '' : `; ${hints.join(', and ')}`
@@ -70,11 +70,11 @@ function contradiction(policy: Policy, pin: Pin, host: HostPolicy, ref: DeviceRe
 }
 
 /** Returns a hint if the device numbers its outlets from 0, because the labels printed on a strip start at 1. */
-function countedFrom0({ aliases, outlets }: Pin): string[] {
+function zeroBasedHint({ aliases, outlets }: Pin): string[] {
   return outlets?.includes('0') === true || aliases['0'] !== undefined ? ['outlets count from 0'] : []
 }
 
-function spanOf(outlets: readonly string[]): string {
+function describeOutletRange(outlets: readonly string[]): string {
   if (outlets.length === 1) return `only outlet ${outlets[0]}`
   const inARow = outlets.every((outlet, index) => outlet === String(Number(outlets[0]) + index))
   return `outlets ${inARow ? `${outlets[0]} to ${outlets.at(-1)}` : outlets.join(', ')}`
@@ -83,7 +83,7 @@ function spanOf(outlets: readonly string[]): string {
 /**
  * Reports the outlet conflicts of all hosts. With `since`, it reports only those that are new since that earlier pin.
  */
-export function reportOutletDoubts(
+export function reportOutletConflicts(
   draft: Draft,
   since?: { readonly device: string; readonly pin: Pin | undefined },
 ): void {
@@ -91,15 +91,15 @@ export function reportOutletDoubts(
   if (since !== undefined && state.pins[since.device] === since.pin) return
   const hosts = since === undefined ? state.policy.hosts : policyIndex(state.policy).hostsOfDevice(since.device)
   for (const host of hosts) {
-    for (const { code, ref, sentence } of outletDoubts(state, host, since?.device)) {
+    for (const { code, ref, sentence } of outletConflicts(state, host, since?.device)) {
       const before = since?.pin === undefined ? undefined : { ...state, pins: { [since.device]: since.pin } }
-      if (before !== undefined && outletDoubt(before, host, ref)?.code === code) continue
+      if (before !== undefined && outletConflict(before, host, ref)?.code === code) continue
       draft.report(code, `${sentence} ${remedyFor(code, host.name)}`, { host: host.name, ...ref })
     }
   }
 }
 
-export function remedyFor(code: OutletDoubt['code'], host: string): string {
+export function remedyFor(code: OutletConflict['code'], host: string): string {
   if (code === 'outlet-missing') return 'It cannot be switched: correct `outlet` in the configuration.'
   return `${host} is not power-cycled automatically through this outlet until that is resolved: correct \`outlet\` in the configuration, or the name on the device, or run proxmox-watchdog outlets verify ${host}.`
 }
@@ -108,7 +108,7 @@ export function remedyFor(code: OutletDoubt['code'], host: string): string {
  * Splits a name into runs of letters and digits, so `PVE-02 server` becomes `pve 2 server`. "Proxmox VE" is treated as
  * "PVE".
  */
-function wordsOf(text: string): string[] {
+function normalizedWords(text: string): string[] {
   const plain = text.normalize('NFKC').toLowerCase()
   const short = plain.includes('proxmox') ? plain.replaceAll(/proxmox(?:[\s_-]*ve(?!\p{L}))?/gu, 'pve') : plain
   const words = short.match(/\p{L}+|\p{N}+/gu) ?? []
@@ -117,19 +117,19 @@ function wordsOf(text: string): string[] {
 
 const isNumber = (word: string | undefined) => word !== undefined && /^\p{N}/u.test(word)
 
-type Index = {
+type HostNameIndex = {
   /** Host names, indexed by their normalized words joined with spaces. */
   readonly byWords: ReadonlyMap<string, readonly string[]>
   readonly maxWords: number
 }
 
-const indexOf = memoized((policy: Policy): Index => {
+const hostNameIndexOf = memoized((policy: Policy): HostNameIndex => {
   const byWords = new Map<string, string[]>()
   let maxWords = 0
   for (const { name } of policy.hosts) {
     // The short name is indexed too, because outlet names rarely include the domain.
     for (const form of name.includes('.') ? [name, name.slice(0, name.indexOf('.'))] : [name]) {
-      const words = wordsOf(form)
+      const words = normalizedWords(form)
       const key = words.join(' ')
       const known = byWords.get(key) ?? []
       if (words.every(isNumber) || known.at(-1) === name) continue
@@ -142,9 +142,9 @@ const indexOf = memoized((policy: Policy): Index => {
 })
 
 /** Returns the hosts that an outlet's name refers to. The longest match wins, so `pve10` never matches `pve1`. */
-export function hostsCalled(policy: Policy, alias: string): string[] {
-  const { byWords, maxWords } = indexOf(policy)
-  const words = wordsOf(alias)
+export function hostsNamedBy(policy: Policy, alias: string): string[] {
+  const { byWords, maxWords } = hostNameIndexOf(policy)
+  const words = normalizedWords(alias)
   const found: string[] = []
   for (let from = 0; from < words.length; from += 1) {
     for (let to = Math.min(words.length, from + maxWords); to > from; to -= 1) {
@@ -173,7 +173,7 @@ function hostsByOutlet(policy: Policy, pin: Pin): ReadonlyMap<string, readonly s
   if (aliases.length === 0) return NO_NAMES
   const table = new Map<string, readonly string[]>()
   for (const [outlet, alias] of aliases) {
-    const hosts = hostsCalled(policy, alias)
+    const hosts = hostsNamedBy(policy, alias)
     if (hosts.length > 0) table.set(outlet, hosts)
   }
   tables.set(pin, { policy, table })

@@ -4,7 +4,7 @@ import { outletKey } from '../state/features/power.ts'
 import { policyIndex } from '../state/policy-index.ts'
 import type { DeviceNow, OutletRecord } from '../state/types.ts'
 
-const WORDS: Readonly<Record<OutletFaultKind, readonly [effect: string, remedy: string]>> = {
+const FAULT_MESSAGES: Readonly<Record<OutletFaultKind, readonly [effect: string, remedy: string]>> = {
   unreadable: ['is never power-cycled', 'Use a device or a driver that reports the state of its outlets.'],
   locked: ['cannot be switched', 'Unlock it in the settings of the device.'],
   tripped: ['has tripped the protection of its device', 'Check the device and its load before you turn it on.'],
@@ -21,7 +21,7 @@ export function outletFaults(ref: DeviceRef, host: string, reading: Pick<Reading
   const unreadable =
     reading.state === 'unknown' ? [{ kind: 'unreadable', cause: 'its state cannot be read' } as const] : []
   return [...unreadable, ...(reading.faults ?? [])].map(({ kind, cause }) => {
-    const [effect, remedy] = WORDS[kind]
+    const [effect, remedy] = FAULT_MESSAGES[kind]
     return { code: `outlet-${kind}`, sentence: `Outlet ${outletKey(ref)} of ${host} ${effect}: ${cause}.`, remedy }
   })
 }

@@ -1,4 +1,4 @@
-import { spell } from '../phrase.ts'
+import { durationText } from '../phrase.ts'
 import { downByPlan } from '../queries/plan-progress.ts'
 import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
@@ -10,7 +10,7 @@ import { operationsIn } from '../state/rows.ts'
 import { sinceMs } from '../state/since.ts'
 import type { DeviceNow, Input, OutletRecord, Pin, State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
-import { hostsCalled, reportOutletDoubts } from './outlet-doubts.ts'
+import { hostsNamedBy, reportOutletConflicts } from './outlet-doubts.ts'
 import { observeFaults, tripOf, turnedOffBy } from './outlet-faults.ts'
 import { endRequest } from './requests.ts'
 
@@ -22,7 +22,7 @@ const HIGH_POWER_AFTER_MS = 300_000
  */
 const REPORT_AFTER_FAILURES = 2
 /** Readings below this count as zero, because meters show a few tenths of a watt without a load. */
-const NOTHING_WATTS = 1
+const NO_LOAD_WATTS = 1
 /** The maximum assumed age of a meter reading. Meters give no timestamp, and some refresh only every few minutes. */
 const METER_LAG_MS = 15 * 60_000
 
@@ -53,24 +53,24 @@ export function offOnPurpose(state: State, host: HostPolicy): boolean {
   return isOffByUs(offTargets(state.outlets), host)
 }
 
-const isNot = () => false
+const alwaysFalse = () => false
 
 /** Returns a predicate for hosts that are off on request or were shut down by the power failure plan. */
 export function offOnPurposeIn(state: State): (host: HostPolicy) => boolean {
   const off = offTargets(state.outlets)
   const down = downByPlan(state)
-  if (off === undefined && down === undefined) return isNot
+  if (off === undefined && down === undefined) return alwaysFalse
   return (host) => down?.has(host.name) === true || isOffByUs(off, host)
 }
 
 /** Returns the outlets that the watchdog keeps off on request. */
-export const offByUs = derived((outlets: State['outlets']): readonly OutletRecord[] => {
+export const outletsOffOnRequest = derived((outlets: State['outlets']): readonly OutletRecord[] => {
   return Object.values(outlets).filter(({ offOnPurpose }) => offOnPurpose !== undefined)
 })
 
 /** Returns the targets and keys of the outlets that are off on request, or undefined if there are none. */
 const offTargets = derived((outlets: State['outlets']) => {
-  const off = offByUs(outlets)
+  const off = outletsOffOnRequest(outlets)
   if (off.length === 0) return undefined
   const keys = Object.keys(outlets).filter((key) => outlets[key]?.offOnPurpose !== undefined)
   return { targets: new Set(off.map(({ offOnPurpose }) => offOnPurpose?.target)), keys: new Set(keys) }
@@ -101,8 +101,9 @@ export function observeDevice(
   }
   const identityOk = identity === undefined ? before.identityOk : checkIdentity(draft, device, identity, taken, areAll)
   // Readings from a device with the wrong identity are ignored.
-  const readings = identityOk === false ? {} : newerThan(before.readings, taken)
-  const known = areAll && identityOk !== false ? onlyOf(taken, before, readings) : { ...before.readings, ...readings }
+  const readings = identityOk === false ? {} : dropStaleReadings(before.readings, taken)
+  const known =
+    areAll && identityOk !== false ? keepPolledOutlets(taken, before, readings) : { ...before.readings, ...readings }
   draft.put('devicesNow', device, {
     device,
     reachable: true,
@@ -122,7 +123,11 @@ export function observeDevice(
 }
 
 /** Keeps only the outlets in the latest poll, in case the device was replaced by one with fewer outlets. */
-function onlyOf(taken: Readonly<Record<string, Reading>>, before: DeviceNow, fresh: Readonly<Record<string, Reading>>) {
+function keepPolledOutlets(
+  taken: Readonly<Record<string, Reading>>,
+  before: DeviceNow,
+  fresh: Readonly<Record<string, Reading>>,
+) {
   if (fresh === taken) return taken
   return Object.fromEntries(
     Object.entries(taken).map(([outlet, reading]) => [outlet, fresh[outlet] ?? before.readings[outlet] ?? reading]),
@@ -130,7 +135,7 @@ function onlyOf(taken: Readonly<Record<string, Reading>>, before: DeviceNow, fre
 }
 
 /** Drops polled readings that are older than the reading from a command. */
-function newerThan(
+function dropStaleReadings(
   known: Readonly<Record<string, Reading>>,
   taken: Readonly<Record<string, Reading>>,
 ): Readonly<Record<string, Reading>> {
@@ -177,7 +182,7 @@ export function checkIdentity(
       `${device} was identified as ${identity.model} with id ${identity.deviceId}, and is now pinned.`,
       { device },
     )
-    reportOutletDoubts(draft, { device, pin })
+    reportOutletConflicts(draft, { device, pin })
     return true
   }
   if (pin.deviceId !== identity.deviceId) {
@@ -195,7 +200,7 @@ export function checkIdentity(
   if (outlets !== undefined && !isSameList(outlets, known.outlets)) {
     draft.put('pins', device, { ...known, outlets })
   }
-  reportOutletDoubts(draft, { device, pin })
+  reportOutletConflicts(draft, { device, pin })
   return true
 }
 
@@ -221,7 +226,7 @@ function rememberAliases(draft: Draft, pin: Pin, readings: Readonly<Record<strin
     if (pinned === undefined) fresh[outlet] = alias
     if (pinned === undefined || pinned === alias) continue
     const ref = { device: pin.device, outlet }
-    const called = hostsCalled(draft.state.policy, alias)
+    const called = hostsNamedBy(draft.state.policy, alias)
     for (const host of hostsOn(draft.state, ref)) {
       // Renaming an outlet after its host confirms the configuration.
       if (called.includes(host.name)) continue
@@ -284,7 +289,7 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
     }
     return
   }
-  letBoot(draft, ref)
+  startBootGrace(draft, ref)
   if (before.offOnPurpose !== undefined) {
     endRequest(draft, before.offOnPurpose.claim)
     draft.report(
@@ -298,7 +303,7 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
 }
 
 /** Starts the boot grace of the hosts on an outlet that was turned on by hand. */
-function letBoot(draft: Draft, ref: DeviceRef): void {
+function startBootGrace(draft: Draft, ref: DeviceRef): void {
   for (const { name, bootGraceMs } of hostsOn(draft.state, ref)) {
     draft.putRecord(name, { bootGraceUntil: later(draft.now, bootGraceMs) })
   }
@@ -317,8 +322,8 @@ function observeMapping(
   const lifeAt = draft.state.hostsNow[host.name]?.lastLifeAt
   if (lifeAt === undefined) return
   for (const leg of legs) {
-    const earlier = powerless(before.readings[leg.outlet])
-    const newer = powerless(readings[leg.outlet])
+    const earlier = readingIfUnpowered(before.readings[leg.outlet])
+    const newer = readingIfUnpowered(readings[leg.outlet])
     if (!earlier || !newer || lifeAt.monoMs <= earlier.at.monoMs || lifeAt.monoMs >= newer.at.monoMs) return
     if ((earlier.state !== 'off' || newer.state !== 'off') && meterMayLag(draft, host)) return
   }
@@ -342,8 +347,8 @@ function meterMayLag({ state, now }: Draft, { name }: HostPolicy): boolean {
   return starts.some((at) => at !== undefined && sinceMs(state, at, now) < METER_LAG_MS)
 }
 
-function powerless(reading: Reading | undefined): Reading | undefined {
-  const drawsNothing = reading?.watts !== undefined && reading.watts < NOTHING_WATTS
+function readingIfUnpowered(reading: Reading | undefined): Reading | undefined {
+  const drawsNothing = reading?.watts !== undefined && reading.watts < NO_LOAD_WATTS
   return reading?.state === 'off' || drawsNothing ? reading : undefined
 }
 
@@ -369,7 +374,7 @@ function observePower(
     if (isReported && known?.told !== true) {
       draft.report(
         'high-power',
-        `Outlet ${device}/${outlet} has drawn more than its limit of ${maxWatts} W for ${spell(ms)}: ${Math.round(watts)} W now.`,
+        `Outlet ${device}/${outlet} has drawn more than its limit of ${maxWatts} W for ${durationText(ms)}: ${Math.round(watts)} W now.`,
         { device, outlet },
       )
     }

@@ -1,13 +1,19 @@
 import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
-import { OPERATION_NAMES, type PowerRequest, PURPOSES, type Purpose, type Until } from '../state/features/power.ts'
+import {
+  OPERATION_NAMES,
+  type PowerRequest,
+  PURPOSES,
+  type Purpose,
+  type RequestExpiry,
+} from '../state/features/power.ts'
 import { operationsIn, requestsIn } from '../state/rows.ts'
 import { sinceStartMs } from '../state/since.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs, later, reached } from '../time.ts'
 
 /** Returns when a request expires, or undefined if only its owner can end it. */
-export function endOf(until: Until): At | undefined {
+export function endOf(until: RequestExpiry): At | undefined {
   if (until === 'release') return undefined
   return 'at' in until ? until.at : later(until.renewedAt, until.ttlMs)
 }
@@ -71,8 +77,8 @@ export function endRequest(draft: Draft, id: string): void {
 export function expireRequests(draft: Draft): void {
   for (const request of requestsIn(draft.state.claims)) {
     const end = endOf(request.until)
-    if (end === undefined || cyclesFor(draft.state, request.id)) continue
-    if (!reached(end, draft.now) && !outlasted(draft, request, end)) {
+    if (end === undefined || hasRunningCycle(draft.state, request.id)) continue
+    if (!reached(end, draft.now) && !hasOutlivedDuration(draft, request, end)) {
       draft.wakeBy(end)
       continue
     }
@@ -85,7 +91,7 @@ export function expireRequests(draft: Draft): void {
  * Reports whether a request from an earlier boot has used up its duration since this process started. This guards
  * against a clock that was set back.
  */
-function outlasted(draft: Draft, request: PowerRequest, end: At): boolean {
+function hasOutlivedDuration(draft: Draft, request: PowerRequest, end: At): boolean {
   if (end.bootId === draft.now.bootId) return false
   const from = request.until !== 'release' && 'renewedAt' in request.until ? request.until.renewedAt : request.madeAt
   const leftMs = end.wallMs - from.wallMs - sinceStartMs(draft.state, draft.now)
@@ -94,7 +100,7 @@ function outlasted(draft: Draft, request: PowerRequest, end: At): boolean {
 }
 
 /** Reports whether a power cycle is running for the request, which must not expire in the meantime. */
-function cyclesFor(state: State, request: string): boolean {
+function hasRunningCycle(state: State, request: string): boolean {
   return cyclingRequests(state.intents).has(request)
 }
 

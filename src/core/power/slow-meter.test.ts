@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest'
 import { ago, MINUTE, NOON, SECOND } from '../../../test/faces/clock.ts'
-import { calm, hostNow, stripNow } from '../../../test/faces/situation.ts'
+import { healthySiteState, hostNow, stripNow } from '../../../test/faces/situation.ts'
 import { decide } from '../decide.ts'
 import type { HostNow, HostRecord } from '../state/types.ts'
 
 /** Reports whether the mapping becomes suspect when pve2 replies between two readings of 0 W. */
 function isSuspected(record: Partial<HostRecord>, seen: Partial<HostNow> = {}, state: 'on' | 'off' = 'on'): boolean {
-  const before = calm({
+  const before = healthySiteState({
     hosts: { pve2: { host: 'pve2', cycleTimes: [], ...record } },
-    hostsNow: { ...calm().hostsNow, pve2: { ...hostNow('pve2', 'up'), ...seen } },
+    hostsNow: { ...healthySiteState().hostsNow, pve2: { ...hostNow('pve2', 'up'), ...seen } },
     devicesNow: { strip: stripNow({ readings: { 1: { state, watts: 0, at: ago(20 * SECOND) } } }) },
   })
   const { events } = decide(
@@ -38,6 +38,6 @@ it('a relay that is off makes the mapping of a running host suspect at once', ()
 })
 
 it('the wait for the meter counts from the host’s first reply after an ON', () => {
-  const booting = calm({ hosts: { pve2: { host: 'pve2', cycleTimes: [], bootGraceUntil: ago(-MINUTE) } } })
+  const booting = healthySiteState({ hosts: { pve2: { host: 'pve2', cycleTimes: [], bootGraceUntil: ago(-MINUTE) } } })
   expect(decide(booting, { kind: 'wake' }, NOON).state.hosts.pve2).toMatchObject({ backAt: NOON })
 })

@@ -6,10 +6,12 @@ import type { State } from '../state/types.ts'
 // are configured.
 
 export function liveRun(state: State): UpdateRun | undefined {
-  return liveIn(state.updateRuns)
+  return findActiveRun(state.updateRuns)
 }
 
-const liveIn = derived((runs: State['updateRuns']) => Object.values(runs).find(({ ended }) => ended === undefined))
+const findActiveRun = derived((runs: State['updateRuns']) =>
+  Object.values(runs).find(({ ended }) => ended === undefined),
+)
 
 /** Returns the first unfinished host, which is the only one that the run may change. */
 export function currentHost(run: UpdateRun): HostUpdate | undefined {
@@ -28,7 +30,7 @@ export function hasStopped({ paused }: UpdateRun): boolean {
 }
 
 /** Describes the changes that the run has made for its current host and not yet undone. */
-export function leftovers(run: UpdateRun): readonly string[] {
+export function changesToUndo(run: UpdateRun): readonly string[] {
   const current = currentHost(run)
   if (current === undefined) return []
   const { host, maintenance, haRelease, noout, trial, guests } = current

@@ -4,7 +4,7 @@ import type { State } from '../state/types.ts'
 import { liveOutage } from './supply.ts'
 
 /** Reports whether a host's shutdown is over: it is off, or its deadline has passed. */
-export function isSettled({ step }: HostProgress): boolean {
+export function isShutdownOver({ step }: HostProgress): boolean {
   return step === 'off' || step === 'not-off'
 }
 
@@ -19,7 +19,7 @@ export function runsWatchdog(state: State, { host }: Pick<HostProgress, 'host'>)
 }
 
 /** Returns a message if the power failure plan has shut down part of a cluster and has not restored it yet. */
-export function powerPlanAtWork(state: State, cluster: string): string | undefined {
+export function powerPlanActiveMessage(state: State, cluster: string): string | undefined {
   const outage = liveOutage(state)
   if (outage === undefined || outage.dryRun) return undefined
   const hosts = Object.values(outage.hosts).filter((host) => host.cluster === cluster)
@@ -48,11 +48,11 @@ const DOWN: ReadonlySet<string> = new Set(['shutting-down', 'off', 'not-off', 's
 export function downByPlan(state: State): ReadonlySet<string> | undefined {
   const outage = liveOutage(state)
   if (outage === undefined) return undefined
-  const down = downIn(outage.hosts)
+  const down = findDownHosts(outage.hosts)
   return down.size === 0 ? undefined : down
 }
 
-const downIn = memoized((hosts: PowerOutage['hosts']): ReadonlySet<string> => {
+const findDownHosts = memoized((hosts: PowerOutage['hosts']): ReadonlySet<string> => {
   const down = Object.values(hosts).filter(({ step }) => DOWN.has(step))
   return new Set(down.map(({ host }) => host))
 })

@@ -3,7 +3,7 @@ import type { HostPolicy } from '../state/policy.ts'
 import { allOutlets } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { fedHost } from './supply.ts'
+import { upsHostOf } from './supply.ts'
 
 /** A possible return of power. `what` describes it for a message, such as `UPS rack came back`. */
 export type PowerReturn = { readonly at: At; readonly what: string }
@@ -14,19 +14,19 @@ export type PowerReturn = { readonly at: At; readonly what: string }
 export function powerReturns(state: State, host: HostPolicy): readonly PowerReturn[] {
   const { rebootedAt } = metaOf(state)
   const returns = rebootedAt === undefined ? [] : [{ at: rebootedAt, what: 'the machine of the watchdog booted' }]
-  for (const unit of fedHost(state.policy.ups, host.name)?.units ?? []) {
+  for (const unit of upsHostOf(state.policy.ups, host.name)?.units ?? []) {
     const restoredAt = state.upsUnits[unit]?.restoredAt
     if (restoredAt !== undefined) returns.push({ at: restoredAt, what: `UPS ${unit} came back` })
     // upsd may start long after mains returns. Until then, the only signs are other nodes and power devices coming
     // back.
     const silentSince = state.upsNow[unit]?.silentSince
     if (silentSince === undefined) continue
-    returns.push(...neighbours(state, host).filter(({ at }) => elapsedMs(silentSince, at) > 0))
+    returns.push(...neighbourReturns(state, host).filter(({ at }) => elapsedMs(silentSince, at) > 0))
   }
   return returns
 }
 
-function neighbours(state: State, host: HostPolicy): readonly PowerReturn[] {
+function neighbourReturns(state: State, host: HostPolicy): readonly PowerReturn[] {
   const boots = Object.entries(feedsOf(state).peers[host.cluster]?.boots ?? {})
   const devices = allOutlets(host).flatMap(({ device }) => state.devicesNow[device] ?? [])
   return [

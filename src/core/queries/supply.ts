@@ -2,50 +2,52 @@ import { derived } from '../state/derived.ts'
 import type { PowerOutage, Supply, UnitNow, UnitRow } from '../state/features/ups.ts'
 import type { UpsReading } from '../state/features/ups-site.ts'
 import type { State } from '../state/types.ts'
-import type { FedHost, UnitPolicy, UpsPolicy } from '../state/ups-policy.ts'
+import type { UnitPolicy, UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
 import { type At, elapsedMs } from '../time.ts'
 
 /**
  * An unresponsive UPS that was last on mains blocks recovery for this long. A power failure would have become evident
  * by then, and a dead host that runs upsd must not block its own recovery.
  */
-export const NO_REPLY_HOLDS_MS = 10 * 60_000
+export const NO_REPLY_BLOCKS_MS = 10 * 60_000
 
 /** A battery is assumed to be empty after twice its reported runtime, or after a default time if it reported none. */
 const MIN_EMPTY_AFTER_MS = 30 * 60_000
 const DEFAULT_EMPTY_AFTER_MS = 2 * 3_600_000
 const EMPTY_MARGIN_MS = 10 * 60_000
 /** The additional time that recovery waits after the battery must be empty, if no other UPS reports mains. */
-const UNPROVEN_MS = 30 * 60_000
+const UNCONFIRMED_MAINS_WAIT_MS = 30 * 60_000
 
 export function unitOf(policy: UpsPolicy, name: string): UnitPolicy | undefined {
   return policy.units.find((unit) => unit.name === name)
 }
 
-export function fedHost(policy: UpsPolicy | undefined, host: string): FedHost | undefined {
+export function upsHostOf(policy: UpsPolicy | undefined, host: string): UpsHostPolicy | undefined {
   return policy?.hosts.find((each) => each.host === host)
 }
 
 export function liveOutage(state: State): PowerOutage | undefined {
-  return liveIn(state.powerOutages)
+  return findActiveOutage(state.powerOutages)
 }
 
-const liveIn = derived((outages: State['powerOutages']) => Object.values(outages).find(({ phase }) => phase !== 'over'))
+const findActiveOutage = derived((outages: State['powerOutages']) =>
+  Object.values(outages).find(({ phase }) => phase !== 'over'),
+)
 
 /** Reports whether the UPS has returned a usable status within its `deadMs`. */
-export function isHeard(state: State, unit: UnitPolicy, now: At): boolean {
+export function hasFreshStatus(state: State, unit: UnitPolicy, now: At): boolean {
   const heard = state.upsNow[unit.name]?.heard
   return heard !== undefined && elapsedMs(heard.at, now) <= unit.deadMs
 }
 
 /** Returns the latest reading if it contains a status, even an ambiguous one, and undefined otherwise. */
-export function wordsOf(now: UnitNow | undefined): UpsReading | undefined {
+export function statusReadingOf(now: UnitNow | undefined): UpsReading | undefined {
   const hearing = now?.reading.hearing
   return hearing === 'heard' || hearing === 'unclear' ? now?.reading : undefined
 }
 
 /** Reports whether the UPS says that its output is off, without saying whether mains is present. */
-export function saysOff(now: UnitNow | undefined): boolean {
+export function reportsOutputOff(now: UnitNow | undefined): boolean {
   return now?.reading.hearing === 'unclear' && now.reading.status.includes('OFF')
 }
 
@@ -57,14 +59,14 @@ export function saysOff(now: UnitNow | undefined): boolean {
 export function supplyOf(state: State, unit: UnitPolicy, now: At): Supply {
   const row = state.upsUnits[unit.name]
   if (row === undefined) return 'unknown'
-  if (isHeard(state, unit, now)) return row.supply
+  if (hasFreshStatus(state, unit, now)) return row.supply
   if (row.supply === 'unknown') return 'unknown'
   const silentSince = state.upsNow[unit.name]?.silentSince ?? row.heardAt
   if (row.supply === 'battery') {
     const noReplyMs = Math.max(elapsedMs(row.heardAt, now), elapsedMs(silentSince, now))
     return noReplyMs <= emptyAfterMs(row) ? 'battery' : 'unknown'
   }
-  return elapsedMs(silentSince, now) <= NO_REPLY_HOLDS_MS ? 'unknown' : 'mains'
+  return elapsedMs(silentSince, now) <= NO_REPLY_BLOCKS_MS ? 'unknown' : 'mains'
 }
 
 /**
@@ -73,18 +75,18 @@ export function supplyOf(state: State, unit: UnitPolicy, now: At): Supply {
  * confirm this; otherwise it is assumed after a further delay. This process must have waited for a while itself,
  * because the clock may have jumped.
  */
-export function restsAfterSilence(state: State, unit: UnitPolicy, now: At): string | undefined {
+export function whyUpsNoLongerBlocks(state: State, unit: UnitPolicy, now: At): string | undefined {
   const silentSince = state.upsNow[unit.name]?.silentSince
   if (silentSince === undefined || supplyOf(state, unit, now) !== 'unknown') return undefined
   const row = state.upsUnits[unit.name]
   const ownMs = elapsedMs(silentSince, now)
   const noReplyMs = Math.max(ownMs, row === undefined ? 0 : elapsedMs(row.heardAt, now))
   const emptyMs = emptyAfterMs(row)
-  if (ownMs <= NO_REPLY_HOLDS_MS || noReplyMs <= emptyMs) return undefined
+  if (ownMs <= NO_REPLY_BLOCKS_MS || noReplyMs <= emptyMs) return undefined
   const others = state.policy.ups?.units ?? []
-  const witness = others.find((one) => isHeard(state, one, now) && supplyOf(state, one, now) === 'mains')
+  const witness = others.find((one) => hasFreshStatus(state, one, now) && supplyOf(state, one, now) === 'mains')
   if (witness !== undefined) return `UPS ${witness.name} is on mains`
-  return noReplyMs > emptyMs + UNPROVEN_MS ? 'nothing indicates a power failure' : undefined
+  return noReplyMs > emptyMs + UNCONFIRMED_MAINS_WAIT_MS ? 'nothing indicates a power failure' : undefined
 }
 
 function emptyAfterMs({ runtimeMs }: Partial<UnitRow> = {}): number {
@@ -96,12 +98,12 @@ function emptyAfterMs({ runtimeMs }: Partial<UnitRow> = {}): number {
  * Reports whether a UPS delivers mains power, so that a host with redundant supplies needs no other. A UPS that is off,
  * or has not responded within its `deadMs`, does not count.
  */
-function carriesMains(state: State, policy: UpsPolicy, name: string, now: At): boolean {
+function deliversMains(state: State, policy: UpsPolicy, name: string, now: At): boolean {
   const unit = unitOf(policy, name)
   const known = state.upsNow[name]
-  if (unit === undefined || wordsOf(known)?.status.includes('OFF') === true) return false
+  if (unit === undefined || statusReadingOf(known)?.status.includes('OFF') === true) return false
   const supply = state.upsUnits[name]?.supply
-  if (isHeard(state, unit, now)) return supply === 'mains'
+  if (hasFreshStatus(state, unit, now)) return supply === 'mains'
   const silentSince = known?.silentSince
   return supply === 'mains' && (silentSince === undefined || elapsedMs(silentSince, now) <= unit.deadMs)
 }
@@ -110,18 +112,18 @@ function carriesMains(state: State, policy: UpsPolicy, name: string, now: At): b
  * Returns the host's UPSes that are on battery, or none if its `onBatteryWhen` setting means that the host itself is
  * not.
  */
-export function batteriesOf(state: State, policy: UpsPolicy, host: FedHost, now: At): readonly UnitRow[] {
+export function batteriesOf(state: State, policy: UpsPolicy, host: UpsHostPolicy, now: At): readonly UnitRow[] {
   const rows: UnitRow[] = []
   for (const name of host.units) {
     const unit = unitOf(policy, name)
     const row = state.upsUnits[name]
     if (unit !== undefined && row !== undefined && supplyOf(state, unit, now) === 'battery') rows.push(row)
   }
-  const isCarried = host.onBatteryWhen === 'all' && host.units.some((name) => carriesMains(state, policy, name, now))
+  const isCarried = host.onBatteryWhen === 'all' && host.units.some((name) => deliversMains(state, policy, name, now))
   return isCarried ? [] : rows
 }
 
-export function onBattery(state: State, policy: UpsPolicy, host: FedHost, now: At): boolean {
+export function onBattery(state: State, policy: UpsPolicy, host: UpsHostPolicy, now: At): boolean {
   return batteriesOf(state, policy, host, now).length > 0
 }
 
@@ -138,8 +140,8 @@ export function anyOnBattery(state: State, now: At): boolean {
 export function unknownUnits(state: State, now: At): readonly string[] {
   const units = state.policy.ups?.units ?? []
   return units
-    .filter((unit) => supplyOf(state, unit, now) === 'unknown' && !saysOff(state.upsNow[unit.name]))
-    .filter((unit) => restsAfterSilence(state, unit, now) === undefined)
+    .filter((unit) => supplyOf(state, unit, now) === 'unknown' && !reportsOutputOff(state.upsNow[unit.name]))
+    .filter((unit) => whyUpsNoLongerBlocks(state, unit, now) === undefined)
     .map(({ name }) => name)
 }
 
@@ -148,14 +150,14 @@ export function unknownUnits(state: State, now: At): readonly string[] {
  * means that one may still report it. `nobody` means that they stay on bypass or have been unreachable for longer than
  * their batteries last; upsd may run on a host that has to be started.
  */
-export function wordOfMains(
+export function mainsConfirmation(
   state: State,
   policy: UpsPolicy,
   outage: PowerOutage,
   now: At,
 ): 'said' | 'awaited' | 'nobody' {
   const drained = policy.units.filter(({ name }) => outage.units[name] !== undefined)
-  const heard = (drained.length === 0 ? policy.units : drained).filter((unit) => isHeard(state, unit, now))
+  const heard = (drained.length === 0 ? policy.units : drained).filter((unit) => hasFreshStatus(state, unit, now))
   if (heard.some(({ name }) => state.upsNow[name]?.heard?.status.includes('OL') === true)) return 'said'
   return heard.some(({ name }) => state.upsUnits[name]?.supply === 'unknown') ? 'awaited' : 'nobody'
 }

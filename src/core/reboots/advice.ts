@@ -29,7 +29,7 @@ export const ADVICE: Readonly<Record<RebootCause, string>> = {
 }
 
 /** The evidence that would confirm each cause, for cases where several causes leave the same logs. */
-export const WOULD_SHOW: Readonly<Partial<Record<RebootCause, string>>> = {
+export const CONFIRMING_EVIDENCE: Readonly<Partial<Record<RebootCause, string>>> = {
   'power-loss': 'a record of its outlet or UPS, or other machines that failed at the same time',
   panic: 'netconsole, pstore, or a kernel dump',
   'hard-reset': 'the event log of its management controller',

@@ -1,5 +1,5 @@
 /** The boot ID and uptime of a node at one poll. */
-export type BootSight = {
+export type BootObservation = {
   readonly bootId?: string
   readonly uptimeS: number
 }
@@ -13,7 +13,7 @@ const FALLEN_BEHIND_S = 60
  * Reports whether a node has rebooted since the previous poll, `elapsedMs` ago. It compares boot IDs if both are known.
  * Otherwise it checks whether the uptime decreased, or started over between the two polls.
  */
-export function isAnotherBoot(before: BootSight, now: BootSight, elapsedMs: number): boolean {
+export function isAnotherBoot(before: BootObservation, now: BootObservation, elapsedMs: number): boolean {
   if (before.bootId !== undefined && now.bootId !== undefined) return before.bootId !== now.bootId
   if (now.uptimeS + SLACK_S < before.uptimeS) return true
   const elapsedS = elapsedMs / 1000

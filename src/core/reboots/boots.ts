@@ -5,22 +5,22 @@ import { KERNEL } from './patterns.ts'
 /**
  * The separator that journal readers print between two boots: `-- Reboot --`, or `-- Boot 0f7c... --` in journalctl.
  */
-const BORDER = /^-- (?:Reboot|Boot [0-9a-f]{32}) --\s*$/
-const FIRST_WORDS = /^Linux version \S/
+const BOOT_SEPARATOR = /^-- (?:Reboot|Boot [0-9a-f]{32}) --\s*$/
+const KERNEL_BANNER = /^Linux version \S/
 /** A fast filter for lines that may start a boot. Only these lines are parsed. */
 const MAY_BEGIN = /Linux version |^\S*\[ *\d+\.\d{3,9}[\] ]|kernel: \[ *\d/
 
 /** Lines can be logged slightly out of order, so the uptime must drop by more than this to indicate a new boot. */
 const OUT_OF_ORDER_S = 10
 /** rsyslog logs the programs of a new boot up to this long before it reads the first kernel message. */
-const BEFORE_FIRST_WORDS_MS = 2_000
+const BEFORE_BANNER_MS = 2_000
 /** Nothing is logged for at least this long between two boots. */
 const BOOT_GAP_MS = 3_000
 
 /** Splits the lines of consecutive boots into one non-empty list per boot, oldest first. */
 export function splitBoots(lines: readonly string[]): readonly (readonly string[])[] {
   const boots: string[][] = [[]]
-  const borders = new Borders()
+  const borders = new BootBoundaryDetector()
   for (const text of lines) {
     const border = borders.look(text)
     if (border !== 'none' && boots.at(-1)?.length !== 0) {
@@ -32,12 +32,12 @@ export function splitBoots(lines: readonly string[]): readonly (readonly string[
 }
 
 /** Detects the boundaries between boots, one line at a time. */
-class Borders {
+class BootBoundaryDetector {
   #uptimeS = 0
 
   /** Returns `it` if the line is a separator, and `before-it` if it is the first line of a new boot. */
   look(text: string): 'none' | 'it' | 'before-it' {
-    if (text.startsWith('-- ') && BORDER.test(text)) {
+    if (text.startsWith('-- ') && BOOT_SEPARATOR.test(text)) {
       this.#uptimeS = 0
       return 'it'
     }
@@ -48,11 +48,11 @@ class Borders {
     const wentBack = uptimeS !== undefined && uptimeS + OUT_OF_ORDER_S < this.#uptimeS
     if (uptimeS !== undefined) this.#uptimeS = uptimeS
     // Some readers print no separators, but every boot starts with the kernel's version line.
-    return wentBack || isFirstWords(line) ? 'before-it' : 'none'
+    return wentBack || isKernelBanner(line) ? 'before-it' : 'none'
   }
 }
 
-const isFirstWords = ({ identifier, message }: JournalLine) => identifier === KERNEL && FIRST_WORDS.test(message)
+const isKernelBanner = ({ identifier, message }: JournalLine) => identifier === KERNEL && KERNEL_BANNER.test(message)
 
 /**
  * Removes and returns the trailing lines of `boot` that belong to the next boot, whose first kernel line is `first`.
@@ -65,7 +65,7 @@ function earlyLines(boot: string[], first: string): string[] {
   for (let index = boot.length - 1; index > 0; index -= 1) {
     const line = parseLine(boot[index] ?? '')
     const beforeMs = line === undefined ? 0 : betweenMs(line, begin)
-    if (beforeMs > BEFORE_FIRST_WORDS_MS || line?.identifier === KERNEL) {
+    if (beforeMs > BEFORE_BANNER_MS || line?.identifier === KERNEL) {
       const next = parseLine(boot[index + 1] ?? '')
       const isGap = line !== undefined && next !== undefined && betweenMs(line, next) >= BOOT_GAP_MS
       return isGap ? boot.splice(boot.length - early) : []
@@ -86,7 +86,7 @@ const MAX_CHARACTERS = 4_096
 
 /** Keeps the start, clues and end of the newest boots in a log that may not fit in memory. */
 export class NewestBoots {
-  readonly #borders = new Borders()
+  readonly #borders = new BootBoundaryDetector()
   readonly #max: number
   #boots: KeptBoot[] = []
   #newest = new KeptBoot([])

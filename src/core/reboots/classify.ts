@@ -1,12 +1,12 @@
-import { cluesIn, last } from './clues.ts'
+import { cluesIn, lastClue } from './clues.ts'
 import { JOURNAL_RULES, watchdogWasOpen } from './journal-rules.ts'
-import { type BootEnd, oneRecord } from './one-record.ts'
+import { type BootEnd, mergeBootEnd } from './one-record.ts'
 import {
   type Confidence,
-  type Finding,
   type ProofLine,
   REBOOT_CAUSES,
   type RebootCause,
+  type RebootDiagnosis,
   type RebootEvidence,
   type RebootVerdict,
 } from './types.ts'
@@ -24,7 +24,7 @@ import {
  * journal, the result is `abrupt-undetermined` and lists the evidence that would distinguish them.
  */
 export function classifyReboot(given: RebootEvidence): RebootVerdict {
-  const end = oneRecord(given)
+  const end = mergeBootEnd(given)
   const evidence = withHa(given, end)
   const findings = findingsOf(evidence, end)
   // A certain finding takes precedence over a probable one, whatever its source.
@@ -32,19 +32,23 @@ export function classifyReboot(given: RebootEvidence): RebootVerdict {
   const own = evidence.also.ownCycle
   if (own !== undefined) {
     const line: ProofLine = { source: 'watchdog', text: `${own.reason} (operation ${own.operation})` }
-    const finding: Finding = { cause: 'own-cycle', confidence: 'certain', lines: [line, ...(best?.lines ?? [])] }
-    return verdict(evidence, finding, best === undefined || isOfPower(best) ? {} : { before: best.cause })
+    const finding: RebootDiagnosis = {
+      cause: 'own-cycle',
+      confidence: 'certain',
+      lines: [line, ...(best?.lines ?? [])],
+    }
+    return verdict(evidence, finding, best === undefined || isExternalCause(best) ? {} : { before: best.cause })
   }
   if (best === undefined) return undetermined(evidence, end)
-  const earlier = isOfPower(best) ? findings.find((finding) => !isOfPower(finding)) : undefined
+  const earlier = isExternalCause(best) ? findings.find((finding) => !isExternalCause(finding)) : undefined
   if (earlier === undefined) return verdict(evidence, best)
   return verdict(evidence, { ...best, lines: [...best.lines, ...earlier.lines] }, { before: earlier.cause })
 }
 
 /** Reports whether the cause is an external power cut or reset, which may have followed an earlier problem. */
-const isOfPower = ({ cause }: Finding) => cause === 'power-loss' || cause === 'hard-reset'
+const isExternalCause = ({ cause }: RebootDiagnosis) => cause === 'power-loss' || cause === 'hard-reset'
 
-function findingsOf(evidence: RebootEvidence, end: BootEnd | undefined): readonly Finding[] {
+function findingsOf(evidence: RebootEvidence, end: BootEnd | undefined): readonly RebootDiagnosis[] {
   const recorded = end === undefined ? [] : JOURNAL_RULES.map((rule) => rule(end, evidence))
   const heard = fromPstore(evidence) ?? fromNetconsole(evidence)
   const all = [...recorded, heard, hardwareFailed(evidence), corroborated(evidence)].filter(
@@ -54,7 +58,7 @@ function findingsOf(evidence: RebootEvidence, end: BootEnd | undefined): readonl
 }
 
 /** Makes a finding certain if the journal shows what starved the watchdog and the kernel confirms that it fired. */
-function confirmed(finding: Finding, heard: Finding): Finding {
+function confirmed(finding: RebootDiagnosis, heard: RebootDiagnosis): RebootDiagnosis {
   const starved = finding.cause === 'quorum-loss-fence' || finding.cause === 'ha-client-expired'
   if (!starved || finding.confidence === 'certain' || heard.confidence !== 'certain') return finding
   return { ...finding, confidence: 'certain', lines: [...finding.lines, ...heard.lines] }
@@ -69,7 +73,7 @@ function withHa(evidence: RebootEvidence, end: BootEnd | undefined): RebootEvide
 }
 
 /** The causes that leave the same journal, because the last half minute never reaches the disk. */
-const LEAVES_NOTHING: readonly RebootCause[] = ['power-loss', 'panic', 'hard-reset', 'watchdog-reset', 'host-stall']
+const UNLOGGED_CAUSES: readonly RebootCause[] = ['power-loss', 'panic', 'hard-reset', 'watchdog-reset', 'host-stall']
 
 function undetermined(evidence: RebootEvidence, end: BootEnd | undefined): RebootVerdict {
   const peers = fencedByPeers(evidence)
@@ -86,7 +90,7 @@ function undetermined(evidence: RebootEvidence, end: BootEnd | undefined): Reboo
     ...abruptSigns(evidence),
     ...seen,
   ]
-  const couldBe = LEAVES_NOTHING.filter((cause) => cause !== 'watchdog-reset' || evidence.also.haActive !== false)
+  const couldBe = UNLOGGED_CAUSES.filter((cause) => cause !== 'watchdog-reset' || evidence.also.haActive !== false)
   return verdict(evidence, { cause: 'abrupt-undetermined', confidence: 'possible', lines }, { couldBe })
 }
 
@@ -99,7 +103,7 @@ function abruptSigns(evidence: RebootEvidence): ProofLine[] {
 
 function verdict(
   evidence: RebootEvidence,
-  finding: Finding,
+  finding: RebootDiagnosis,
   more: { readonly before?: RebootCause; readonly couldBe?: readonly RebootCause[] } = {},
 ): RebootVerdict {
   return {
@@ -114,18 +118,18 @@ function verdict(
 /** Describes the cause and its certainty for users. */
 function sentenceFor(
   node: string,
-  { cause, confidence }: Finding,
+  { cause, confidence }: RebootDiagnosis,
   { before, couldBe = [] }: { readonly before?: RebootCause; readonly couldBe?: readonly RebootCause[] },
 ): string {
   const what = `${node}: ${REBOOT_CAUSES[cause]}`
   // The description of an unknown cause already states the uncertainty.
-  const sure = isUnknown(cause) ? '' : HOW_SURE[confidence]
+  const sure = isUnknown(cause) ? '' : CONFIDENCE_NOTES[confidence]
   const earlier = before === undefined ? '' : ` Before that: ${REBOOT_CAUSES[before]}`
-  const choices = couldBe.length === 0 ? '' : ` Possible causes: ${couldBe.map(named).join(', ')}.`
+  const choices = couldBe.length === 0 ? '' : ` Possible causes: ${couldBe.map(formatCause).join(', ')}.`
   return `${what}${sure}${earlier}${choices}`
 }
 
-const HOW_SURE: Readonly<Record<Confidence, string>> = {
+const CONFIDENCE_NOTES: Readonly<Record<Confidence, string>> = {
   certain: '',
   probable: ' This is probable, but not certain.',
   possible: ' This is only a guess.',
@@ -134,10 +138,10 @@ const HOW_SURE: Readonly<Record<Confidence, string>> = {
 const isUnknown = (cause: RebootCause) => cause === 'abrupt-undetermined' || cause === 'cannot-tell'
 
 /** Formats a cause such as `power-loss` as `power loss`. */
-const named = (cause: RebootCause) => cause.replaceAll('-', ' ')
+const formatCause = (cause: RebootCause) => cause.replaceAll('-', ' ')
 
 /** Lists the missing evidence that would have revealed more. The list is empty if the cause is certain. */
-function missingEvidence(evidence: RebootEvidence, { cause, confidence }: Finding): string[] {
+function missingEvidence(evidence: RebootEvidence, { cause, confidence }: RebootDiagnosis): string[] {
   if (confidence === 'certain') return []
   const { previous, copy, current, also } = evidence
   const missing: string[] = []
@@ -146,7 +150,7 @@ function missingEvidence(evidence: RebootEvidence, { cause, confidence }: Findin
   else if (previous.endMissing) missing.push('the end of the previous boot’s journal')
   if (copy === undefined) missing.push('the watchdog’s copy of the journal’s last lines')
   if (also.netconsole === undefined) missing.push('netconsole, which sends the kernel’s last messages off the machine')
-  if (last(cluesIn(current?.lines ?? []), 'pstore') !== undefined)
+  if (lastClue(cluesIn(current?.lines ?? []), 'pstore') !== undefined)
     missing.push('the kernel messages that pstore saved in /var/lib/systemd/pstore on the node')
   if (!isUnknown(cause)) return missing
   if (current === undefined) missing.push('the start of the current boot’s journal')

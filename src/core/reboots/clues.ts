@@ -29,18 +29,18 @@ const PLAIN = /^\[\s*\d+\.\d+\](?:\[[^\]]*\])? ?/
  */
 const EXTENDED = /^(?:[^,;\s]+,)?(\d+),\d+,\d+,[^;]*;/
 /** Priorities from this value upward come from programs that write to /dev/kmsg, not from the kernel. */
-const FIRST_OF_PROGRAMS = 8
+const FIRST_USERSPACE_PRIORITY = 8
 
 /** Returns the clues in netconsole lines, which may be plain or extended (`2,471,28773688,-;softdog: ...`). */
 export function netconsoleClues(lines: readonly string[]): { readonly kind: ClueKind; readonly text: string }[] {
   return lines.flatMap((text) => {
     const header = EXTENDED.exec(text)
-    if (header !== null && Number(header[1]) >= FIRST_OF_PROGRAMS) return []
+    if (header !== null && Number(header[1]) >= FIRST_USERSPACE_PRIORITY) return []
     const kind = kindOf(KERNEL, text.slice((header ?? PLAIN.exec(text) ?? [''])[0].length))
     return kind === undefined ? [] : [{ kind, text }]
   })
 }
 
-export function last(clues: readonly Clue[], ...kinds: readonly ClueKind[]): Clue | undefined {
+export function lastClue(clues: readonly Clue[], ...kinds: readonly ClueKind[]): Clue | undefined {
   return clues.findLast(({ kind }) => kinds.includes(kind))
 }

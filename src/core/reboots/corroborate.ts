@@ -16,8 +16,8 @@ const AFTER_MS = 60_000
 /** Hosts that fail together are detected within one or two probe rounds of each other. */
 const TOGETHER_MS = 30_000
 
-const OURS: readonly EventCode[] = ['cycle-begun', 'outlets-off']
-const OTHERS: readonly EventCode[] = ['switched-off', 'person-switched-off']
+const WATCHDOG_OFF_EVENTS: readonly EventCode[] = ['cycle-begun', 'outlets-off']
+const MANUAL_OFF_EVENTS: readonly EventCode[] = ['switched-off', 'person-switched-off']
 
 /** Returns the time range of the event history that is relevant to a reboot. */
 export function historyWindow({ fromMs, untilMs }: RebootWindow): RebootWindow {
@@ -32,8 +32,8 @@ export function corroborate(
 ): Pick<Corroboration, 'ownCycle' | 'outletOff' | 'diedTogether'> {
   const { fromMs, untilMs } = historyWindow(window)
   const near = events.filter(({ at }) => at.wallMs >= fromMs && at.wallMs <= untilMs)
-  const own = near.findLast((event) => event.host === host && OURS.includes(event.code))
-  const off = near.findLast((event) => event.host === host && OTHERS.includes(event.code))
+  const own = near.findLast((event) => event.host === host && WATCHDOG_OFF_EVENTS.includes(event.code))
+  const off = near.findLast((event) => event.host === host && MANUAL_OFF_EVENTS.includes(event.code))
   const together = diedTogether(host, near)
   return {
     ...(own === undefined ? {} : { ownCycle: { operation: own.intent ?? own.code, reason: own.sentence } }),

@@ -38,13 +38,13 @@ const DMESG = /^\[\S+ +(\S+) +(\d{1,2}) (\d\d):(\d\d):(\d\d) (\d{4})\] ?/
 const LEVEL = /^(?:<\d{1,3}>|[a-z]+\d? *:[a-z]+ *: ?)(?=\[)/
 
 /** Matches the host and the program. Only `journalctl --no-hostname` omits the host. */
-const SAYER = /^(?:(\S*[^\s:\]]) )?([^\s:[]+)(?:\[(\d+)\])?: ?/
+const HOST_AND_PROGRAM = /^(?:(\S*[^\s:\]]) )?([^\s:[]+)(?:\[(\d+)\])?: ?/
 /**
  * A stricter pattern for lines that start with an uptime, because a raw kernel message can resemble `host program:`.
  */
-const SAYER_IN_JOURNAL = /^(?:(\S*[^\s:\]]) )?(kernel|[^\s:[]+(?=\[\d+\]: ))(?:\[(\d+)\])?: ?/
+const STRICT_HOST_AND_PROGRAM = /^(?:(\S*[^\s:\]]) )?(kernel|[^\s:[]+(?=\[\d+\]: ))(?:\[(\d+)\])?: ?/
 /** Matches the kernel timestamp that syslog keeps in front of a kernel message. */
-const OWN_TIME = /^\[ *(\d+)\.\d+\](?:\[ *[TC]\d+\])? ?/
+const KERNEL_TIMESTAMP = /^\[ *(\d+)\.\d+\](?:\[ *[TC]\d+\])? ?/
 
 /** A leap year is assumed, so that every date in the short format is valid. */
 const SOME_YEAR = 2000
@@ -59,20 +59,21 @@ export function parseLine(text: string): JournalLine | undefined {
   if (stamp === undefined) return undefined
   const { timeMs, uptimeS, ofDmesg } = stamp
   const rest = text.slice(level + stamp.length)
-  const sayer = ofDmesg === true ? null : (uptimeS === undefined ? SAYER : SAYER_IN_JOURNAL).exec(rest)
+  const sayer =
+    ofDmesg === true ? null : (uptimeS === undefined ? HOST_AND_PROGRAM : STRICT_HOST_AND_PROGRAM).exec(rest)
   if (sayer === null) {
     if (ofDmesg !== true && uptimeS === undefined) return undefined
     return { text, timeMs, identifier: KERNEL, message: rest, uptimeS }
   }
   const [whole, host, identifier = '', pid] = sayer
   const message = rest.slice(whole.length)
-  const own = identifier === KERNEL && pid === undefined ? OWN_TIME.exec(message) : null
+  const own = identifier === KERNEL && pid === undefined ? KERNEL_TIMESTAMP.exec(message) : null
   const since = own === null ? uptimeS : Number(own[1])
   return {
     text,
     timeMs,
     host,
-    identifier: speakerOf(identifier),
+    identifier: programNameOf(identifier),
     ...(pid === undefined ? {} : { pid: Number(pid) }),
     message: own === null ? message : message.slice(own[0].length),
     uptimeS: since,
@@ -80,7 +81,7 @@ export function parseLine(text: string): JournalLine | undefined {
 }
 
 /** Maps a unit name to its program name, because `-o with-unit` prints the unit instead. */
-function speakerOf(identifier: string): string {
+function programNameOf(identifier: string): string {
   if (identifier === 'init.scope') return 'systemd'
   if (identifier === 'pve-cluster.service') return 'pmxcfs'
   return identifier.endsWith('.service') ? identifier.slice(0, -'.service'.length) : identifier
@@ -131,13 +132,13 @@ const numbers = (found: RegExpExecArray, from: number) => found.slice(from, from
  * Matches terminal escape sequences for colours, links and cursor moves, also as `less`, `cat -v` and rsyslog show
  * them.
  */
-const COMMANDS = /(?:\p{Cc}|\^\[|ESC|#033)\[[\d;:?]*[A-Za-z]|\p{Cc}\][^\p{Cc}]*\p{Cc}\\?|\p{Cc}(?:\(B|[=>])/gu
+const ESCAPE_SEQUENCES = /(?:\p{Cc}|\^\[|ESC|#033)\[[\d;:?]*[A-Za-z]|\p{Cc}\][^\p{Cc}]*\p{Cc}\\?|\p{Cc}(?:\(B|[=>])/gu
 const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\ufeff]+/gu
 
 /** Removes escape sequences and control characters, so that a newline in a message cannot forge a separate line. */
 export function plainLine(text: string): string {
   return text
-    .replace(COMMANDS, '')
+    .replace(ESCAPE_SEQUENCES, '')
     .replace(/^[\r\ufeff]+/, '')
     .replace(CONTROLS, ' ')
 }

@@ -1,8 +1,8 @@
-import { type Clue, cluesIn, last } from './clues.ts'
+import { type Clue, cluesIn, lastClue } from './clues.ts'
 import { parseLine } from './journal-line.ts'
 import { type BootEnd, proof } from './one-record.ts'
 import { KERNEL } from './patterns.ts'
-import type { Confidence, Finding, ProofLine, RebootEvidence } from './types.ts'
+import type { Confidence, ProofLine, RebootDiagnosis, RebootEvidence } from './types.ts'
 
 /** Older lines did not cause the reboot, because the device fires ten seconds after a client expires. */
 const FENCE_WITHIN_MS = 90_000
@@ -15,16 +15,16 @@ const STALL_WITHIN_MS = 300_000
 const MAX_LAST_LINES = 3
 
 /** The rules that examine the boot's own log, ordered from conclusive evidence to mere warning signs. */
-export const JOURNAL_RULES: readonly ((end: BootEnd, evidence: RebootEvidence) => Finding | undefined)[] = [
-  clean,
-  wordsOfTheKernel,
+export const JOURNAL_RULES: readonly ((end: BootEnd, evidence: RebootEvidence) => RebootDiagnosis | undefined)[] = [
+  detectCleanStop,
+  detectPanicOrSysrq,
   fence,
   unloggedFence,
   stall,
 ]
 
 /** Returns the confidence of circumstantial evidence, which is lower if the end of the log is missing. */
-function fits({ endMissing }: BootEnd): Confidence {
+function circumstantialConfidence({ endMissing }: BootEnd): Confidence {
   return endMissing ? 'possible' : 'probable'
 }
 
@@ -32,19 +32,19 @@ function fits({ endMissing }: BootEnd): Confidence {
  * Detects a clean stop from the last lines. `watchdog did not stop` appears then too, because systemd takes the device
  * over.
  */
-function clean(end: BootEnd, { current, also }: RebootEvidence): Finding | undefined {
-  const stopped = atTheVeryEnd(end, last(end.clues, 'journal-stopped'))
-  const target = last(end.clues, 'rebooting', 'powering-off')
+function detectCleanStop(end: BootEnd, { current, also }: RebootEvidence): RebootDiagnosis | undefined {
+  const stopped = atTheVeryEnd(end, lastClue(end.clues, 'journal-stopped'))
+  const target = lastClue(end.clues, 'rebooting', 'powering-off')
   const stands = target !== undefined && (end.beforeEndMs(target) ?? Infinity) < FENCE_WITHIN_MS
   // rsyslog stops long before systemd reaches its target, so a syslog ends with the reboot request and rsyslog's exit.
-  const syslog = atTheVeryEnd(end, last(end.clues, 'syslog-stopped'))
+  const syslog = atTheVeryEnd(end, lastClue(end.clues, 'syslog-stopped'))
   const isInOrder = stands && (target.line.identifier === 'systemd' || syslog !== undefined)
   if (stopped === undefined && !isInOrder) return undefined
   const lines = proof(end, target, stopped ?? syslog)
   const confidence = stopped === undefined ? 'probable' : 'certain'
   if (target?.kind === 'powering-off') return { cause: 'clean-shutdown', confidence, lines }
-  const booted = current === undefined ? undefined : last(cluesIn(current.lines), 'kernel-version')
-  const before = also.kernels?.before ?? versionOf(last(end.clues, 'kernel-version'))
+  const booted = current === undefined ? undefined : lastClue(cluesIn(current.lines), 'kernel-version')
+  const before = also.kernels?.before ?? versionOf(lastClue(end.clues, 'kernel-version'))
   const after = also.kernels?.after ?? versionOf(booted)
   if (before === undefined || after === undefined || before === after)
     return { cause: 'clean-reboot', confidence, lines }
@@ -62,66 +62,66 @@ function atTheVeryEnd({ lines }: BootEnd, clue: Clue | undefined): Clue | undefi
 
 const versionOf = (clue: Clue | undefined) => clue?.line.message.split(' ')[2]
 
-function wordsOfTheKernel(end: BootEnd): Finding | undefined {
+function detectPanicOrSysrq(end: BootEnd): RebootDiagnosis | undefined {
   // The kernel logs nothing after these messages. If the log continues, they came from another source.
   const words = end.clues.filter((clue) => (end.beforeEndMs(clue) ?? 0) < FENCE_WITHIN_MS)
-  const panic = last(words, 'panic')
+  const panic = lastClue(words, 'panic')
   if (panic !== undefined) return { cause: 'panic', confidence: 'certain', lines: proof(end, panic) }
-  const reset = last(words, 'sysrq-reset')
+  const reset = lastClue(words, 'sysrq-reset')
   return reset && { cause: 'hard-reset', confidence: 'certain', lines: proof(end, reset) }
 }
 
 /** Detects a self-fence from the last messages of watchdog-mux. */
-function fence(end: BootEnd): Finding | undefined {
+function fence(end: BootEnd): RebootDiagnosis | undefined {
   const { clues } = end
   // Ignore the messages from before the last restart of watchdog-mux.
-  const since = last(clues, 'mux-started')?.index ?? -1
+  const since = lastClue(clues, 'mux-started')?.index ?? -1
   const recent = clues.filter((clue) => clue.index > since && (end.beforeEndMs(clue) ?? Infinity) < FENCE_WITHIN_MS)
   const quorum = lostQuorum(end)
   const cause = quorum === undefined ? 'ha-client-expired' : 'quorum-loss-fence'
-  const warned = last(recent, 'mux-warned')
-  const expired = last(recent, 'mux-expired')
+  const warned = lastClue(recent, 'mux-warned')
+  const expired = lastClue(recent, 'mux-expired')
   if (expired !== undefined) {
-    const lines = proof(end, quorum, last(clues, 'lock-lost'), warned, expired)
+    const lines = proof(end, quorum, lastClue(clues, 'lock-lost'), warned, expired)
     return { cause, confidence: 'certain', lines }
   }
-  const died = last(recent, 'mux-client-died')
+  const died = lastClue(recent, 'mux-client-died')
   if (died !== undefined) return { cause: 'ha-client-died', confidence: 'certain', lines: proof(end, died) }
   const ended = muxEnded(end, recent)
   if (ended !== undefined) return ended
   if (warned === undefined || (end.beforeEndMs(warned) ?? Infinity) > WARNED_WITHIN_MS) return undefined
-  return { cause, confidence: fits(end), lines: proof(end, quorum, warned) }
+  return { cause, confidence: circumstantialConfidence(end), lines: proof(end, quorum, warned) }
 }
 
 /** Detects that watchdog-mux exited with the device open, or that the device fired. */
-function muxEnded(end: BootEnd, recent: readonly Clue[]): Finding | undefined {
-  const exit = last(recent, 'mux-exit-active')
+function muxEnded(end: BootEnd, recent: readonly Clue[]): RebootDiagnosis | undefined {
+  const exit = lastClue(recent, 'mux-exit-active')
   if (exit !== undefined) {
-    const asked = last(recent, 'mux-terminate')
+    const asked = lastClue(recent, 'mux-terminate')
     const confidence = asked === undefined ? 'probable' : 'certain'
     return { cause: 'watchdog-daemon-stopped', confidence, lines: proof(end, asked, exit) }
   }
-  const open = last(recent, 'device-not-stopped')
-  const killed = last(recent, 'mux-killed')
+  const open = lastClue(recent, 'device-not-stopped')
+  const killed = lastClue(recent, 'mux-killed')
   if (killed !== undefined) {
     return { cause: 'watchdog-daemon-crashed', confidence: 'certain', lines: proof(end, open, killed) }
   }
-  const fired = last(recent, 'softdog-fired')
+  const fired = lastClue(recent, 'softdog-fired')
   if (fired !== undefined) return { cause: 'watchdog-reset', confidence: 'certain', lines: proof(end, fired) }
-  if (open === undefined || isOfKernelAlone(end)) return undefined
-  return { cause: 'watchdog-reset', confidence: fits(end), lines: proof(end, open) }
+  if (open === undefined || hasOnlyKernelLines(end)) return undefined
+  return { cause: 'watchdog-reset', confidence: circumstantialConfidence(end), lines: proof(end, open) }
 }
 
 /**
  * Reports whether a log has only kernel lines, as kern.log does. `did not stop` could then also be from a clean stop.
  */
-function isOfKernelAlone({ lines }: BootEnd): boolean {
+function hasOnlyKernelLines({ lines }: BootEnd): boolean {
   return lines.every((text) => (parseLine(text)?.identifier ?? KERNEL) === KERNEL)
 }
 
 function lostQuorum({ clues }: BootEnd): Clue | undefined {
-  const lost = last(clues, 'quorum-lost')
-  const back = last(clues, 'quorum-back')
+  const lost = lastClue(clues, 'quorum-lost')
+  const back = lastClue(clues, 'quorum-back')
   return lost !== undefined && (back === undefined || back.index < lost.index) ? lost : undefined
 }
 
@@ -129,12 +129,12 @@ function lostQuorum({ clues }: BootEnd): Clue | undefined {
  * Infers a self-fence from a recent quorum loss with HA active. Older versions of watchdog-mux do not sync the expiry
  * message.
  */
-function unloggedFence(end: BootEnd, { also }: RebootEvidence): Finding | undefined {
+function unloggedFence(end: BootEnd, { also }: RebootEvidence): RebootDiagnosis | undefined {
   const quorum = lostQuorum(end)
   if (quorum === undefined || (end.beforeEndMs(quorum) ?? Infinity) > QUORUM_TO_RESET_MS) return undefined
   if (!watchdogWasOpen(end) && also.haActive !== true) return undefined
-  const lines = proof(end, last(end.clues, 'ha-active'), quorum, last(end.clues, 'lock-lost'))
-  return { cause: 'quorum-loss-fence', confidence: fits(end), lines }
+  const lines = proof(end, lastClue(end.clues, 'ha-active'), quorum, lastClue(end.clues, 'lock-lost'))
+  return { cause: 'quorum-loss-fence', confidence: circumstantialConfidence(end), lines }
 }
 
 /**
@@ -142,15 +142,15 @@ function unloggedFence(end: BootEnd, { also }: RebootEvidence): Finding | undefi
  */
 export function watchdogWasOpen({ clues }: BootEnd): boolean {
   const ofLrm = clues.filter(({ line }) => line.identifier === 'pve-ha-lrm')
-  const opened = last(ofLrm, 'ha-active')
-  const closed = last(ofLrm, 'ha-closed')
+  const opened = lastClue(ofLrm, 'ha-active')
+  const closed = lastClue(ofLrm, 'ha-closed')
   return opened !== undefined && (closed === undefined || closed.index < opened.index)
 }
 
-function stall(end: BootEnd): Finding | undefined {
+function stall(end: BootEnd): RebootDiagnosis | undefined {
   const blocked = end.clues.filter((clue) => {
     return clue.kind === 'stall' && (end.beforeEndMs(clue) ?? Infinity) < STALL_WITHIN_MS
   })
   if (blocked.length === 0) return undefined
-  return { cause: 'host-stall', confidence: fits(end), lines: proof(end, ...blocked.slice(-3)) }
+  return { cause: 'host-stall', confidence: circumstantialConfidence(end), lines: proof(end, ...blocked.slice(-3)) }
 }

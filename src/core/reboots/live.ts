@@ -1,4 +1,4 @@
-import { type Clue, cluesIn, last } from './clues.ts'
+import { type Clue, cluesIn, lastClue } from './clues.ts'
 import type { ClueKind } from './patterns.ts'
 
 /** The signs of an imminent reset or shutdown in the journal of a running node. */
@@ -30,10 +30,11 @@ const MUX_RESTART: readonly ClueKind[] = ['mux-started', 'mux-exit-clean']
 export function liveSigns(node: string, lines: readonly string[]): LiveSigns {
   const clues = cluesIn(lines)
   const stop = stopOf(clues)
-  const restart = last(clues, ...MUX_RESTART)
-  const certain = after(last(clues, ...CERTAIN), restart)
-  const healthy = last(clues.filter(isOfLrm), 'ha-active', 'ha-closed', 'lock-back', 'mux-averted') ?? restart
-  const danger = certain ?? after(after(last(clues, 'mux-warned', 'lock-lost'), healthy), restart)
+  const restart = lastClue(clues, ...MUX_RESTART)
+  const certain = unlessCancelledBy(lastClue(clues, ...CERTAIN), restart)
+  const healthy = lastClue(clues.filter(isNotFromCrm), 'ha-active', 'ha-closed', 'lock-back', 'mux-averted') ?? restart
+  const danger =
+    certain ?? unlessCancelledBy(unlessCancelledBy(lastClue(clues, 'mux-warned', 'lock-lost'), healthy), restart)
   return {
     ...(danger === undefined ? {} : { fence: signOf(node, danger) }),
     ...(danger === undefined && healthy !== undefined ? { fenceOver: true as const } : {}),
@@ -43,12 +44,12 @@ export function liveSigns(node: string, lines: readonly string[]): LiveSigns {
 }
 
 /** Returns the clue unless a later `end` cancels it. */
-function after(clue: Clue | undefined, end: Clue | undefined): Clue | undefined {
+function unlessCancelledBy(clue: Clue | undefined, end: Clue | undefined): Clue | undefined {
   return clue !== undefined && end !== undefined && end.index > clue.index ? undefined : clue
 }
 
 /** Excludes the CRM's lines, because its watchdog is independent of the LRM's. */
-function isOfLrm({ line }: Clue): boolean {
+function isNotFromCrm({ line }: Clue): boolean {
   return line.identifier !== 'pve-ha-crm'
 }
 
@@ -75,11 +76,11 @@ function fenceSentence(node: string, { kind }: Clue): string {
 
 function stopOf(clues: readonly Clue[]): LiveSigns['stop'] {
   // Prefer systemd's message to the LRM's, because some shutdown policies log a reboot as a shutdown.
-  const system = last(clues, 'rebooting', 'powering-off')
+  const system = lastClue(clues, 'rebooting', 'powering-off')
   if (system !== undefined) {
     return { kind: system.kind === 'rebooting' ? 'rebooting' : 'shut-down', line: system.line.text }
   }
-  const lrm = last(clues, 'lrm-reboots', 'lrm-shuts-down', 'shutdown-asked')
+  const lrm = lastClue(clues, 'lrm-reboots', 'lrm-shuts-down', 'shutdown-asked')
   if (lrm === undefined) return undefined
   // If the kind of stop is unknown, assume a shutdown, so that a node that was switched off on purpose is left alone.
   return { kind: lrm.kind === 'lrm-reboots' ? 'rebooting' : 'shut-down', line: lrm.line.text }

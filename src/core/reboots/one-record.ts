@@ -19,11 +19,11 @@ const OUT_OF_ORDER_MS = 1_000
  * Appends the newer lines of the watchdog's copy to the node's journal, because the last half minute rarely reaches the
  * disk. A copy that ends earlier than the journal is ignored. Returns undefined if there are no lines.
  */
-export function oneRecord({ previous, copy }: RebootEvidence): BootEnd | undefined {
+export function mergeBootEnd({ previous, copy }: RebootEvidence): BootEnd | undefined {
   const disk = isEmpty(previous) ? undefined : previous
   const ours = isEmpty(copy) ? undefined : copy
   if (disk === undefined) return ours && bootEnd(ours.lines, ours.endMissing, 0)
-  const more = ours === undefined ? [] : beyond(disk.lines, ours.lines)
+  const more = ours === undefined ? [] : linesAfterDisk(disk.lines, ours.lines)
   const endMissing = more.length > 0 && ours !== undefined ? disk.endMissing && ours.endMissing : disk.endMissing
   return bootEnd([...disk.lines, ...more], endMissing, disk.lines.length)
 }
@@ -33,7 +33,7 @@ function isEmpty(record: BootRecord | undefined): boolean {
 }
 
 /** Returns the lines of the copy that follow the last line on disk. */
-function beyond(disk: readonly string[], copy: readonly string[]): readonly string[] {
+function linesAfterDisk(disk: readonly string[], copy: readonly string[]): readonly string[] {
   const end = disk.at(-1) ?? ''
   const at = copy.lastIndexOf(end)
   if (at >= 0) return copy.slice(at + 1)

@@ -32,7 +32,7 @@ export type LineSource = 'previous' | 'current' | 'copy' | 'netconsole' | 'peers
 /** A log line that supports the verdict, quoted verbatim, with its source. */
 export type ProofLine = { readonly source: LineSource; readonly text: string }
 
-export type Finding = {
+export type RebootDiagnosis = {
   readonly cause: RebootCause
   readonly confidence: Confidence
   readonly lines: readonly ProofLine[]

@@ -1,9 +1,9 @@
-import { type Clue, cluesIn, last, netconsoleClues } from './clues.ts'
+import { type Clue, cluesIn, lastClue, netconsoleClues } from './clues.ts'
 import { betweenMs, firstLine } from './journal-line.ts'
 import type { ClueKind } from './patterns.ts'
-import type { Confidence, Finding, ProofLine, RebootCause, RebootEvidence } from './types.ts'
+import type { Confidence, ProofLine, RebootCause, RebootDiagnosis, RebootEvidence } from './types.ts'
 
-const WORDS: readonly (readonly [ClueKind, RebootCause, Confidence])[] = [
+const NETCONSOLE_CAUSES: readonly (readonly [ClueKind, RebootCause, Confidence])[] = [
   ['panic', 'panic', 'certain'],
   ['sysrq-reset', 'hard-reset', 'certain'],
   ['softdog-fired', 'watchdog-reset', 'certain'],
@@ -17,9 +17,9 @@ const WORDS: readonly (readonly [ClueKind, RebootCause, Confidence])[] = [
 /**
  * Finds the cause in netconsole, which sends the kernel's last messages by UDP even if they never reach the journal.
  */
-export function fromNetconsole({ also }: RebootEvidence): Finding | undefined {
+export function fromNetconsole({ also }: RebootEvidence): RebootDiagnosis | undefined {
   const clues = netconsoleClues(also.netconsole ?? [])
-  for (const [kind, cause, confidence] of WORDS) {
+  for (const [kind, cause, confidence] of NETCONSOLE_CAUSES) {
     const found = clues.findLast((clue) => clue.kind === kind)
     if (found !== undefined) return { cause, confidence, lines: [{ source: 'netconsole', text: found.text }] }
   }
@@ -27,9 +27,9 @@ export function fromNetconsole({ also }: RebootEvidence): Finding | undefined {
 }
 
 /** Finds the cause in the records of outlets, UPSes, controllers and other hosts, for when the node logged none. */
-export function corroborated({ also, previous, copy }: RebootEvidence): Finding | undefined {
+export function corroborated({ also, previous, copy }: RebootEvidence): RebootDiagnosis | undefined {
   if (previous === undefined && copy === undefined && also.netconsole === undefined) return undefined
-  const finding = (cause: RebootCause, confidence: Confidence, text: string): Finding => {
+  const finding = (cause: RebootCause, confidence: Confidence, text: string): RebootDiagnosis => {
     return { cause, confidence, lines: [{ source: 'watchdog', text }] }
   }
   if (also.outletOff !== undefined) return finding('power-loss', 'certain', also.outletOff)
@@ -57,24 +57,24 @@ export function foundByNextBoot({ current }: RebootEvidence): readonly Clue[] {
 }
 
 /** Finds the cause in the kernel's last messages, which the node package reads from pstore at the next boot. */
-export function fromPstore(evidence: RebootEvidence): Finding | undefined {
-  const clue = last(foundByNextBoot(evidence), 'pstore-panic', 'pstore-softdog')
+export function fromPstore(evidence: RebootEvidence): RebootDiagnosis | undefined {
+  const clue = lastClue(foundByNextBoot(evidence), 'pstore-panic', 'pstore-softdog')
   if (clue === undefined) return undefined
   const cause = clue.kind === 'pstore-panic' ? 'panic' : 'watchdog-reset'
   return { cause, confidence: 'certain', lines: [{ source: 'current', text: clue.line.text }] }
 }
 
 /** Detects hardware errors, which survive a reset in the processor (machine checks) and in the firmware (BERT). */
-export function hardwareFailed(evidence: RebootEvidence): Finding | undefined {
+export function hardwareFailed(evidence: RebootEvidence): RebootDiagnosis | undefined {
   const clues = foundByNextBoot(evidence)
-  const failed = last(clues, 'hardware-failed')
-  const logged = last(clues, 'hardware-logged')
+  const failed = lastClue(clues, 'hardware-failed')
+  const logged = lastClue(clues, 'hardware-logged')
   const shown = [logged, failed].flatMap((clue) => {
     return clue === undefined ? [] : [{ source: 'current' as const, text: clue.line.text }]
   })
   if (failed !== undefined) return { cause: 'hardware-error', confidence: 'probable', lines: shown }
   // Corrected errors do not cause a reset.
-  if (logged === undefined || last(clues, 'hardware-harmless') !== undefined) return undefined
+  if (logged === undefined || lastClue(clues, 'hardware-harmless') !== undefined) return undefined
   return { cause: 'hardware-error', confidence: 'possible', lines: shown }
 }
 

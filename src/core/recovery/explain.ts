@@ -1,10 +1,10 @@
 import type { GuardCode } from '../codes.ts'
-import { refusalsFor, wordOfEveryGuard } from '../guards/evaluate.ts'
+import { evaluateAllGuards, refusalsFor } from '../guards/evaluate.ts'
 import type { UnresponsiveHosts } from '../guards/guard.ts'
 import { BLOCKED_BECAUSE } from '../guards/reasons.ts'
 import { unresponsiveHosts } from '../guards/storm.ts'
-import { count, list, spell } from '../phrase.ts'
-import { hostOf, operationOn, outletsAre } from '../power/arbiter.ts'
+import { count, durationText, list } from '../phrase.ts'
+import { hostOf, operationOn, outletSubjectPhrase } from '../power/arbiter.ts'
 import type { Evidence, Verdict } from '../state/features/evidence.ts'
 import { outletList, type PowerOperation } from '../state/features/power.ts'
 import { recordOf, roundOf } from '../state/initial.ts'
@@ -23,12 +23,12 @@ export type Explanation = {
 }
 
 /** A state is immutable outside a decision, so its unresponsive hosts are counted once for all explanations. */
-const counted = new WeakMap<State, UnresponsiveHosts>()
+const unresponsiveCache = new WeakMap<State, UnresponsiveHosts>()
 
 /** Returns the cached unresponsive hosts of a state. Do not use it during a decision. */
 export function unresponsiveIn(state: State): UnresponsiveHosts {
-  const unresponsive = counted.get(state) ?? unresponsiveHosts(state)
-  counted.set(state, unresponsive)
+  const unresponsive = unresponsiveCache.get(state) ?? unresponsiveHosts(state)
+  unresponsiveCache.set(state, unresponsive)
   return unresponsive
 }
 
@@ -42,7 +42,7 @@ export function explainHost(state: State, name: string, now: At): Explanation | 
     verdict: seen?.verdict ?? 'unknown',
     sentence: describeVerdict(state, host, now),
     evidence: Object.values(seen?.latest ?? {}),
-    guards: wordOfEveryGuard(state, host, 'recovery', now, operationOn(state, name), unresponsiveIn(state)),
+    guards: evaluateAllGuards(state, host, 'recovery', now, operationOn(state, name), unresponsiveIn(state)),
     next: whatNext(state, host, now),
   }
 }
@@ -51,7 +51,7 @@ function describeVerdict(state: State, host: HostPolicy, now: At): string {
   const seen = state.hostsNow[host.name]
   const outage = recordOf(state, host.name).outage
   if (seen === undefined) return `${host.name} has not been probed yet.`
-  const since = spell(elapsedMs(seen.verdictSince, now))
+  const since = durationText(elapsedMs(seen.verdictSince, now))
   const failing = seen.failures > 0 ? `, no reply in ${count(seen.failures, 'round')}` : ''
   const cycles =
     outage === undefined ? '' : `, ${outage.cycles} of ${state.policy.maxCyclesPerOutage} power cycles in this outage`
@@ -96,11 +96,11 @@ function nextOfOperation(operation: PowerOperation, now: At): Explanation['next'
         sentence: `${operation.target} and ${outlets} are being checked once more before anything is switched.`,
       }
     case 'all-off':
-      return { sentence: `${outletsAre(operation)} being turned off.` }
+      return { sentence: `${outletSubjectPhrase(operation)} being turned off.` }
     case 'holding': {
       const at = operation.allOffAt === undefined ? now : later(operation.allOffAt, operation.holdMs)
       return {
-        sentence: `${outletsAre(operation)} off and will be turned back on.`,
+        sentence: `${outletSubjectPhrase(operation)} off and will be turned back on.`,
         at,
       }
     }
@@ -108,7 +108,7 @@ function nextOfOperation(operation: PowerOperation, now: At): Explanation['next'
     case 'stuck': {
       const error = operation.legs.find(({ lastError }) => lastError !== undefined)?.lastError
       const trouble = error === undefined ? '' : ` Last error: ${error.sentence}`
-      return { sentence: `${outletsAre(operation)} being turned on.${trouble}` }
+      return { sentence: `${outletSubjectPhrase(operation)} being turned on.${trouble}` }
     }
   }
 }

@@ -1,11 +1,11 @@
 import type { GuardCode, Hold } from '../codes.ts'
-import { nowOf } from '../evidence/observe.ts'
+import { hostNowOf } from '../evidence/observe.ts'
 import { refusalsFor } from '../guards/evaluate.ts'
 import type { UnresponsiveHosts } from '../guards/guard.ts'
 import { cyclesInADay } from '../guards/power.ts'
 import { isAlive, unresponsiveHosts } from '../guards/storm.ts'
 import { keepWaking } from '../operations/wake-on-lan.ts'
-import { count, spell } from '../phrase.ts'
+import { count, durationText } from '../phrase.ts'
 import { arbitrateTarget, operationOn } from '../power/arbiter.ts'
 import { offOnPurposeIn } from '../power/outlets.ts'
 import { makeRequest, requestsOn } from '../power/requests.ts'
@@ -66,7 +66,7 @@ function considerAlive(draft: Draft, host: HostPolicy, now: HostNow): void {
   if (record === undefined || now.failures > 0) return
   if (
     record.bootGraceUntil !== undefined &&
-    livesSinceOn(host, record.bootGraceUntil, now) &&
+    hasRepliedSinceOn(host, record.bootGraceUntil, now) &&
     record.verifying === undefined &&
     operationOn(draft.state, host.name) === undefined
   ) {
@@ -82,7 +82,7 @@ function considerAlive(draft: Draft, host: HostPolicy, now: HostNow): void {
     const ms = sinceMs(draft.state, record.outage.relapsedAt ?? record.outage.startedAt, draft.now)
     draft.report(
       'host-recovered',
-      `${host.name} answers again after ${spell(ms)}${cyclesNote(draft.state, host.name)}.`,
+      `${host.name} answers again after ${durationText(ms)}${cyclesNote(draft.state, host.name)}.`,
       { host: host.name },
     )
   }
@@ -99,7 +99,7 @@ export function cyclesNote(state: State, host: string): string {
 }
 
 /** Reports whether the host has replied since its outlet was turned on. Earlier replies prove nothing. */
-function livesSinceOn(host: HostPolicy, graceUntil: At, { lastLifeAt }: HostNow): boolean {
+function hasRepliedSinceOn(host: HostPolicy, graceUntil: At, { lastLifeAt }: HostNow): boolean {
   if (lastLifeAt === undefined) return false
   return lastLifeAt.bootId !== graceUntil.bootId || lastLifeAt.monoMs > graceUntil.monoMs - host.bootGraceMs
 }
@@ -117,7 +117,7 @@ function closeOutage(draft: Draft, host: HostPolicy, now: HostNow): void {
   draft.putRecord(host.name, { outage: undefined, lockout: undefined })
   draft.report(
     'outage-closed',
-    `${host.name} has been healthy for ${spell(healthyMs)}: its cycle counter${locked ? ' and its lockout are' : ' is'} cleared.`,
+    `${host.name} has been healthy for ${durationText(healthyMs)}: its cycle counter${locked ? ' and its lockout are' : ' is'} cleared.`,
     { host: host.name },
   )
 }
@@ -125,12 +125,12 @@ function closeOutage(draft: Draft, host: HostPolicy, now: HostNow): void {
 function considerDead(draft: Draft, host: HostPolicy, now: HostNow, unresponsive: UnresponsiveHosts): void {
   openOutage(draft, host, now)
   if (operationOn(draft.state, host.name) !== undefined) return
-  const refusals = reachLimit(
+  const refusals = lockOutAtLimit(
     draft,
     host,
     refusalsFor(draft.state, host, 'recovery', draft.now, undefined, unresponsive),
   )
-  noteRefusals(draft, host, nowOf(draft, host.name), refusals)
+  recordRefusals(draft, host, hostNowOf(draft, host.name), refusals)
   if (refusals.length === 0) return tryCycle(draft, host, now)
   if (refusals.length === 1 && refusals[0]?.code === 'dry-run') reportWouldCycle(draft, host)
 }
@@ -157,7 +157,11 @@ function openOutage(draft: Draft, host: HostPolicy, now: HostNow): void {
  * Locks the host out and alerts once the cycle limit is reached and the last boot grace is over. Returns the updated
  * refusals.
  */
-function reachLimit(draft: Draft, host: HostPolicy, refusals: readonly Hold<GuardCode>[]): readonly Hold<GuardCode>[] {
+function lockOutAtLimit(
+  draft: Draft,
+  host: HostPolicy,
+  refusals: readonly Hold<GuardCode>[],
+): readonly Hold<GuardCode>[] {
   const codes = refusals.map(({ code }) => code)
   const record = recordOf(draft.state, host.name)
   if (!codes.includes('cycle-limit') || codes.includes('boot-grace') || record.lockout !== undefined) return refusals
@@ -173,7 +177,7 @@ function reachLimit(draft: Draft, host: HostPolicy, refusals: readonly Hold<Guar
   return refusals.map((refusal) => (refusal.code === 'cycle-limit' ? { ...refusal, sentence } : refusal))
 }
 
-function noteRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: readonly Hold<GuardCode>[]): void {
+function recordRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: readonly Hold<GuardCode>[]): void {
   const codes = refusals.map(({ code }) => code)
   const changed = codes.length !== now.refusals.length || now.refusals.some(({ code }, at) => code !== codes[at])
   const isExpectedHold = codes.length > 0 && codes.every((code) => code === 'unmapped' || code === 'dry-run')
@@ -191,7 +195,7 @@ function noteRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: re
   if (loud)
     draft.report(
       'recovery-held',
-      `${host.name} is dead, and its recovery has been blocked for ${spell(heldMs)}: ${whyNotCycled(refusals, now)}`,
+      `${host.name} is dead, and its recovery has been blocked for ${durationText(heldMs)}: ${whyNotCycled(refusals, now)}`,
       about,
     )
   if (refusedSince !== undefined && heldMs < draft.state.policy.heldAlertAfterMs) {
@@ -256,7 +260,7 @@ function reportWouldCycle(draft: Draft, host: HostPolicy): void {
   const outlets = outletList((host.levels[0] ?? []).map((ref) => ({ ref })))
   draft.report(
     'cycle-would-begin',
-    `DRY RUN: ${host.name} would be power-cycled now by ${outlets} (off for ${spell(host.offHoldMs)}), cycle ${wouldCycles} of ${draft.state.policy.maxCyclesPerOutage} in this outage. Nothing was switched.`,
+    `DRY RUN: ${host.name} would be power-cycled now by ${outlets} (off for ${durationText(host.offHoldMs)}), cycle ${wouldCycles} of ${draft.state.policy.maxCyclesPerOutage} in this outage. Nothing was switched.`,
     { host: host.name },
   )
 }

@@ -1,5 +1,5 @@
 import { describeStorm, stormLimit, unresponsiveHosts } from '../guards/storm.ts'
-import { spell } from '../phrase.ts'
+import { durationText } from '../phrase.ts'
 import type { Draft } from '../state/draft.ts'
 import { roundOf } from '../state/initial.ts'
 import { policyIndex } from '../state/policy-index.ts'
@@ -31,7 +31,7 @@ export function watchStorms(
       draft.report('storm', describeStorm(names, limit, draft.state.policy.stormCanaryAfterMs))
     } else if (since !== undefined) {
       changed = true
-      draft.report('storm-over', `The storm is over after ${spell(elapsedMs(since, draft.now))}.`)
+      draft.report('storm-over', `The storm is over after ${durationText(elapsedMs(since, draft.now))}.`)
     }
   }
   if (changed) draft.putRound({ storms, ...(Object.keys(storms).length === 0 ? { stormCanary: undefined } : {}) })

@@ -17,7 +17,7 @@ export function watchVerification(draft: Draft, host: HostPolicy, now: HostNow):
   if (verifying === undefined) return
   const answeredSince = now.lastLifeAt !== undefined && reached(verifying.since, now.lastLifeAt)
   const alive = now.verdict === 'up' && now.failures === 0 && answeredSince
-  if (alive) return conclude(draft, host, verifying)
+  if (alive) return finishVerification(draft, host, verifying)
   if (reached(verifying.until, draft.now)) {
     draft.putRecord(host.name, { verifying: undefined })
     const sentence = `${host.name} did not boot in time, so its outlet mapping could not be verified. Check the host.`
@@ -40,7 +40,7 @@ export function proveOutlets(draft: Draft, host: string, outlets: readonly strin
  * Migrates a state from before proven outlets were stored. The current outlets of a host count as proven if it was
  * verified or recovered by a cycle. This runs once, so outlets configured later still need proof.
  */
-export function adoptProofs(draft: Draft): void {
+export function migrateProvenOutlets(draft: Draft): void {
   if (metaOf(draft.state).notesProofs === true) return
   draft.putMeta({ notesProofs: true })
   for (const { name, levels } of draft.state.policy.hosts) {
@@ -56,7 +56,7 @@ function isUnresponsiveSince({ failures, latest }: HostNow, { since }: Verifying
   return failures > 0 && Object.values(latest).some(({ says, sentAt }) => says === 'silence' && reached(since, sentAt))
 }
 
-function conclude(draft: Draft, host: HostPolicy, verifying: Verifying): void {
+function finishVerification(draft: Draft, host: HostPolicy, verifying: Verifying): void {
   const about = { host: host.name, intent: verifying.intent }
   const boot = verifying.sawSilence ? 'new' : bootSince(draft, host, verifying)
   if (boot === 'unknown' && !reached(verifying.until, draft.now)) return draft.wakeBy(verifying.until)

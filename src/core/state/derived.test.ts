@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ago } from '../../../test/faces/clock.ts'
-import { calm } from '../../../test/faces/situation.ts'
+import { healthySiteState } from '../../../test/faces/situation.ts'
 import { derived } from './derived.ts'
 import { Draft } from './draft.ts'
 import type { State } from './types.ts'
@@ -11,7 +11,7 @@ test('a derived value is computed once, and again after a change in the same dec
     works += 1
     return Object.keys(outlets)
   })
-  const draft = new Draft(calm(), ago(0))
+  const draft = new Draft(healthySiteState(), ago(0))
   draft.put('outlets', 'strip/0', { key: 'strip/0' })
   expect(namesOf(draft.state.outlets)).toEqual(['strip/0'])
   expect(namesOf(draft.state.outlets)).toEqual(['strip/0'])
@@ -22,16 +22,16 @@ test('a derived value is computed once, and again after a change in the same dec
 
 test('a derived value reflects a change even if another state was queried in between', () => {
   const namesOf = derived(Object.keys)
-  const draft = new Draft(calm(), ago(0))
+  const draft = new Draft(healthySiteState(), ago(0))
   draft.put('outlets', 'strip/0', { key: 'strip/0' })
   expect(namesOf(draft.state.outlets)).toEqual(['strip/0'])
-  expect(namesOf(calm().outlets)).toEqual([])
+  expect(namesOf(healthySiteState().outlets)).toEqual([])
   draft.put('outlets', 'strip/1', { key: 'strip/1' })
   expect(namesOf(draft.state.outlets)).toEqual(['strip/0', 'strip/1'])
 })
 
 test('a decision copies a collection once, whether or not anything was derived from it', () => {
-  const draft = new Draft(calm(), ago(0))
+  const draft = new Draft(healthySiteState(), ago(0))
   draft.put('outlets', 'strip/0', { key: 'strip/0' })
   const copy = draft.state.outlets
   derived(Object.keys)(copy)

@@ -1,4 +1,4 @@
-import type { Incoming } from '../alert-catalog/types.ts'
+import type { InboxItem } from '../alert-catalog/types.ts'
 import { EVENT_CODES, type EventCode, type Severity } from '../codes.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { Folder } from './apply.ts'
@@ -24,7 +24,7 @@ export class Draft {
   readonly now: At
   readonly changes: Change[] = []
   readonly events: Event[] = []
-  readonly incoming: Incoming[] = []
+  readonly incoming: InboxItem[] = []
   readonly effects: Effect[] = []
   #folder: Folder
   #wakeInMs: number | undefined

@@ -17,7 +17,7 @@ class PolicyIndex {
   }
 
   host(name: string): HostPolicy | undefined {
-    this.#hosts ??= firsts(this.#policy.hosts, (host) => host.name)
+    this.#hosts ??= indexByName(this.#policy.hosts, (host) => host.name)
     return this.#hosts.get(name)
   }
 
@@ -29,7 +29,7 @@ class PolicyIndex {
   }
 
   device(name: string): DevicePolicy | undefined {
-    this.#devices ??= firsts(this.#policy.devices, (device) => device.name)
+    this.#devices ??= indexByName(this.#policy.devices, (device) => device.name)
     return this.#devices.get(name)
   }
 
@@ -40,19 +40,19 @@ class PolicyIndex {
 
   /** The hosts of each cluster, in configuration order. */
   get clusters(): ReadonlyMap<string, readonly HostPolicy[]> {
-    this.#byCluster ??= grouped(this.#policy.hosts, ({ cluster }) => [cluster])
+    this.#byCluster ??= groupHosts(this.#policy.hosts, ({ cluster }) => [cluster])
     return this.#byCluster
   }
 
   /** Returns the hosts that have an outlet on the device, on any level. */
   hostsOfDevice(device: string): readonly HostPolicy[] {
-    this.#byDevice ??= grouped(this.#policy.hosts, (host) => allOutlets(host).map((ref) => ref.device))
+    this.#byDevice ??= groupHosts(this.#policy.hosts, (host) => allOutlets(host).map((ref) => ref.device))
     return this.#byDevice.get(device) ?? NONE
   }
 
   /** Returns the hosts on an outlet, which is given as `DEVICE/OUTLET`. */
   hostsOfOutlet(key: string): readonly HostPolicy[] {
-    this.#byOutlet ??= grouped(this.#policy.hosts, (host) => allOutlets(host).map(outletKey))
+    this.#byOutlet ??= groupHosts(this.#policy.hosts, (host) => allOutlets(host).map(outletKey))
     return this.#byOutlet.get(key) ?? NONE
   }
 }
@@ -62,18 +62,18 @@ export function allOutlets({ levels }: Pick<HostPolicy, 'levels'>): readonly Dev
   return levels.flat()
 }
 
-const outletsByName = memoized(({ outlets }: DevicePolicy) => firsts(outlets, ({ outlet }) => outlet))
+const outletsByName = memoized(({ outlets }: DevicePolicy) => indexByName(outlets, ({ outlet }) => outlet))
 
 const NONE: readonly HostPolicy[] = []
 
 /** Indexes items by name. If several have the same name, the first one wins. */
-export function firsts<T>(all: readonly T[], nameOf: (one: T) => string): ReadonlyMap<string, T> {
+export function indexByName<T>(all: readonly T[], nameOf: (one: T) => string): ReadonlyMap<string, T> {
   const byName = new Map<string, T>()
   for (const one of all) if (!byName.has(nameOf(one))) byName.set(nameOf(one), one)
   return byName
 }
 
-function grouped(
+function groupHosts(
   hosts: readonly HostPolicy[],
   keysOf: (host: HostPolicy) => readonly string[],
 ): ReadonlyMap<string, readonly HostPolicy[]> {

@@ -1,17 +1,17 @@
 import type { AlertRecord } from '../alert-catalog/own-types.ts'
 import type { ObservedName } from '../alert-catalog/table.ts'
-import type { Incoming } from '../alert-catalog/types.ts'
+import type { InboxItem } from '../alert-catalog/types.ts'
 import type { EventCode, GuardCode, Hold, Severity } from '../codes.ts'
 import type { At } from '../time.ts'
 import type { ActionResult, PlanAction } from './features/cluster-actions.ts'
 import type { DisarmRow } from './features/disarm.ts'
 import type { Evidence, Verdict } from './features/evidence.ts'
 import type { GuestRecord } from './features/guests.ts'
-import type { InheritedDebt, PairNow } from './features/pair.ts'
+import type { FormerLeaderPendingOn, PairNow } from './features/pair.ts'
 import type { Command, CommandResult, OutletFault, PowerOperation, PowerRequest, Reading } from './features/power.ts'
-import type { UpdateSight } from './features/update-observation.ts'
+import type { UpdateObservation } from './features/update-observation.ts'
 import type { UpdateAction, UpdateOrder, UpdateRun } from './features/updates.ts'
-import type { LearnedTime, PowerOutage, UnitNow, UnitRow } from './features/ups.ts'
+import type { MeasuredDurations, PowerOutage, UnitNow, UnitRow } from './features/ups.ts'
 import type { PowerSite, UpsReading } from './features/ups-site.ts'
 import type { Policy, WakeOnLan } from './policy.ts'
 
@@ -107,7 +107,7 @@ export type Meta = {
    * The outlets that former leaders may still turn on, and the times of recent takeovers. Both are used only with
    * several instances.
    */
-  readonly inheritedDebts?: Readonly<Record<string, InheritedDebt>>
+  readonly inheritedDebts?: Readonly<Record<string, FormerLeaderPendingOn>>
   readonly takeovers?: readonly At[]
 }
 
@@ -125,7 +125,7 @@ const DURABLE_COLLECTIONS = {
   alerts: rowsOfType<AlertRecord>(),
   upsUnits: rowsOfType<UnitRow>(),
   powerOutages: rowsOfType<PowerOutage>(),
-  learnedTimes: rowsOfType<LearnedTime>(),
+  learnedTimes: rowsOfType<MeasuredDurations>(),
   updateRuns: rowsOfType<UpdateRun>(),
   /** Node watchdogs that are disarmed or have to be armed again, by `CLUSTER/NODE`. */
   disarms: rowsOfType<DisarmRow>(),
@@ -256,10 +256,10 @@ export type PeersView = {
   /** The number of nodes in the cluster, including those that are not configured as hosts. */
   readonly size?: number
   /** For each host that is a node, what the other nodes report about it. Its own view is excluded. */
-  readonly words?: Readonly<Record<string, PeersWord>>
+  readonly words?: Readonly<Record<string, PeerReports>>
 }
 
-export type PeersWord = {
+export type PeerReports = {
   /** The time of the newest usable report, or undefined if no other node has reported recently. */
   readonly at?: At
   /** Whether one of the reporting nodes has quorum. */
@@ -267,11 +267,11 @@ export type PeersWord = {
   /** The nodes that saw the host as a member at their last poll. */
   readonly seenBy: readonly string[]
   /** The voters that might have quorum if none of the reporting nodes has it. It is undefined until they are known. */
-  readonly elsewhere?: Elsewhere
+  readonly elsewhere?: UnseenVotes
 }
 
 /** The votes that may be cast in a partition that no responding node can see. */
-export type Elsewhere = {
+export type UnseenVotes = {
   readonly neededVotes: number
   /** The votes of configured hosts, by name. */
   readonly hosts: Readonly<Record<string, number>>
@@ -324,7 +324,7 @@ export type Event = {
 }
 
 /** The result of polling a power device. */
-export type DeviceLook =
+export type DevicePoll =
   | {
       readonly kind: 'device-read'
       readonly device: string
@@ -357,9 +357,9 @@ export type Input =
   | { readonly kind: 'round'; readonly round: number; readonly evidence: readonly Evidence[] }
   /** The results of a probe outside the rounds, such as the final probe before an OFF or a mapping check. */
   | { readonly kind: 'probed'; readonly evidence: readonly Evidence[] }
-  | DeviceLook
+  | DevicePoll
   /** Several device polls in one batch, because every decision iterates over all hosts. */
-  | { readonly kind: 'devices-looked-at'; readonly looks: readonly DeviceLook[] }
+  | { readonly kind: 'devices-looked-at'; readonly looks: readonly DevicePoll[] }
   | { readonly kind: 'command-result'; readonly command: string; readonly result: CommandResult }
   | { readonly kind: 'operator'; readonly order: Order }
   | { readonly kind: 'fed'; readonly feeds: Feeds }
@@ -369,7 +369,12 @@ export type Input =
   | { readonly kind: 'action-result'; readonly action: string; readonly result: ActionResult }
   | { readonly kind: 'update-order'; readonly order: UpdateOrder }
   /** An observation for an update. `run` and `turn` are the values from when it began. */
-  | { readonly kind: 'update-sight'; readonly run: string; readonly turn: number; readonly sight: UpdateSight }
+  | {
+      readonly kind: 'update-observation'
+      readonly run: string
+      readonly turn: number
+      readonly observation: UpdateObservation
+    }
   | { readonly kind: 'store'; readonly ok: boolean; readonly sentence: string }
   /**
    * An event from outside the core that has to be reported and stored, such as a refused configuration or a late round.
@@ -461,7 +466,7 @@ export type Decision = {
   readonly changes: readonly Change[]
   readonly events: readonly Event[]
   /** The alert updates and notices to add to the inbox in the same transaction, in order. */
-  readonly incoming: readonly Incoming[]
+  readonly incoming: readonly InboxItem[]
   readonly effects: readonly Effect[]
   /** The time of the next decision, unless an input arrives earlier. */
   readonly wakeAt?: At

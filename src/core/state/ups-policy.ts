@@ -1,7 +1,7 @@
 /** The configuration of the UPSes and the power failure plan, as the core needs it. Times are in milliseconds. */
 export type UpsPolicy = {
   readonly units: readonly UnitPolicy[]
-  readonly hosts: readonly FedHost[]
+  readonly hosts: readonly UpsHostPolicy[]
   /** The stages, in order. Everything keeps running until the first is due. */
   readonly stages: readonly StagePolicy[]
   /** A shorter time on battery is recorded, but does not start the plan. */
@@ -39,7 +39,7 @@ export type UnitPolicy = {
 }
 
 /** A host that is powered by one UPS or by several. */
-export type FedHost = {
+export type UpsHostPolicy = {
   readonly host: string
   readonly units: readonly string[]
   /** Whether a host with several UPSes counts as on battery when any of them is, or only when all are. */

@@ -7,7 +7,7 @@ import type { UpdateSite } from '../state/features/update-observation.ts'
 import type { UpdatesPolicy } from '../state/features/updates.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
-import type { FullScene, Scene } from './scene.ts'
+import type { HostContext, InspectedHostContext } from './scene.ts'
 import { runningOn, survivorOf } from './site.ts'
 
 function waitIf(holds: boolean, code: string, sentence: string): Hold[] {
@@ -27,13 +27,13 @@ export function powerObjection(state: State, now: At): Hold | undefined {
  * Returns the cluster conditions that block an update. They are rechecked before every action that takes the host
  * further out of service.
  */
-export function clusterObjections(state: State, scene: Scene, now: At): Hold[] {
-  const { site, node } = scene
+export function clusterObjections(state: State, context: HostContext, now: At): Hold[] {
+  const { site, node } = context
   const { doubt, ha, tasks } = site
   const locked = runningOn(site, node.node).filter((guest) => guest.locked)
   return [
-    ...nodeObjections(state, scene),
-    ...quorumObjections(state, scene),
+    ...nodeObjections(state, context),
+    ...quorumObjections(state, context),
     ...waitIf(doubt !== undefined, 'split-brain-risk', doubt ?? ''),
     ...waitIf(ha.busy !== undefined, 'ha-transition', ha.busy ?? ''),
     ...waitIf(
@@ -48,7 +48,7 @@ export function clusterObjections(state: State, scene: Scene, now: At): Hold[] {
   ]
 }
 
-function nodeObjections(state: State, { site, node: own }: Scene): Hold[] {
+function nodeObjections(state: State, { site, node: own }: HostContext): Hold[] {
   const switched = Object.values(state.intents).map(({ target }) => target)
   return site.nodes.flatMap(({ node, host = '', online, stopping, inMaintenance }) => {
     if (!online) return [{ code: 'node-offline', sentence: `${node} is offline.` }]
@@ -67,7 +67,7 @@ function isDisarmedByUpdate(state: State): boolean {
 }
 
 /** Checks that the cluster keeps quorum and stays observable without this node. A single node is exempt. */
-function quorumObjections(state: State, { site, node: { node } }: Scene): Hold[] {
+function quorumObjections(state: State, { site, node: { node } }: HostContext): Hold[] {
   const { margin, nodes, ha } = site
   if (nodes.length === 1) return []
   const isOneOfTwo = survivorOf(site, node) !== undefined
@@ -105,8 +105,8 @@ export function cephObjections({ ceph }: UpdateSite): Hold[] {
  * Returns the conditions that are checked only before a host is changed, because its own update raises alerts and
  * delays replication.
  */
-export function startObjections(state: State, policy: UpdatesPolicy, scene: Scene, now: At): Hold[] {
-  const { site, node, alerts, patching } = scene
+export function startObjections(state: State, policy: UpdatesPolicy, context: HostContext, now: At): Hold[] {
+  const { site, node, alerts, patching } = context
   // Another instance may go down with this host, which could cost etcd its majority.
   const isDegraded = state.alerts['WatchdogPairDegraded/']?.raised?.holds === true
   const { missingPrivileges: missing, replication } = site
@@ -125,11 +125,11 @@ export function startObjections(state: State, policy: UpdatesPolicy, scene: Scen
   ]
 }
 
-export function busyObjections({ host, facts }: FullScene): Hold[] {
+export function busyObjections({ host, facts }: InspectedHostContext): Hold[] {
   return waitIf(facts.packagesBusy, 'packages-busy', `apt or dpkg is already running on ${host}.`)
 }
 
-export function serviceObjections({ host, facts: { servicesDown } }: FullScene): Hold[] {
+export function serviceObjections({ host, facts: { servicesDown } }: InspectedHostContext): Hold[] {
   return waitIf(servicesDown.length > 0, 'services', `Not running on ${host}: ${list(servicesDown)}.`)
 }
 

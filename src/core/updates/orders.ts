@@ -9,14 +9,14 @@ import type { HostUpdate, RunOptions, UpdateOrder, UpdateRun, UpdatesPolicy } fr
 import { roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
-import { runsWatchdog } from './scene.ts'
+import { hostsWatchdog } from './scene.ts'
 import { endRun } from './steps/finish.ts'
 
-type Taken = { readonly ok: boolean; readonly code: string; readonly sentence: string }
+type OrderResponse = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 
 /** Handles an operator's request about updates. Each request gets exactly one response. */
-export function takeUpdateOrder(draft: Draft, order: UpdateOrder): void {
-  const { ok, code, sentence } = take(draft, order)
+export function handleUpdateOrder(draft: Draft, order: UpdateOrder): void {
+  const { ok, code, sentence } = dispatchOrder(draft, order)
   if (!ok) {
     draft.report(
       'order-refused',
@@ -29,7 +29,7 @@ export function takeUpdateOrder(draft: Draft, order: UpdateOrder): void {
   answer(draft, ok, code, sentence)
 }
 
-function take(draft: Draft, order: UpdateOrder): Taken {
+function dispatchOrder(draft: Draft, order: UpdateOrder): OrderResponse {
   if (roundOf(draft.state).stopping) return failure('stopping', 'The watchdog is stopping: it accepts no requests.')
   if (order.order === 'run') return start(draft, order)
   const run = liveRun(draft.state)
@@ -56,7 +56,7 @@ export function newRun(
     const wrong = only.length === 0 ? 'No host is given' : `Not a host to update: ${list(unknown)}`
     return failure('unknown-host', `${wrong}. Choose from ${list(policy.hosts)}.`)
   }
-  const rank = (host: string) => (runsWatchdog(state, host) ? 2 : host === policy.canary?.host ? 0 : 1)
+  const rank = (host: string) => (hostsWatchdog(state, host) ? 2 : host === policy.canary?.host ? 0 : 1)
   const hosts = policy.hosts
     .filter((host) => only.includes(host))
     .sort((a, b) => rank(a) - rank(b))
@@ -82,7 +82,7 @@ export function newRun(
   }
 }
 
-function start(draft: Draft, order: UpdateOrder & RunOptions): Taken {
+function start(draft: Draft, order: UpdateOrder & RunOptions): OrderResponse {
   const made = newRun(draft.state, order, order.by, draft.now)
   if (!made.ok) return made
   const [objection] = holdsOn(draft.state, 'update-order', {}, draft.now)
@@ -94,7 +94,7 @@ function start(draft: Draft, order: UpdateOrder & RunOptions): Taken {
   return { ok: true, code: 'started', sentence }
 }
 
-function pause(draft: Draft, run: UpdateRun, by: string): Taken {
+function pause(draft: Draft, run: UpdateRun, by: string): OrderResponse {
   if (run.paused !== undefined) return { ok: true, code: 'paused', sentence: 'The update is already paused.' }
   const paused = { code: 'paused', sentence: `${by} has paused the update.`, at: draft.now, by }
   draft.put('updateRuns', run.id, { ...run, turn: run.turn + 1, paused })
@@ -103,14 +103,14 @@ function pause(draft: Draft, run: UpdateRun, by: string): Taken {
   return { ok: true, code: 'paused', sentence }
 }
 
-function resume(draft: Draft, run: UpdateRun, { by, now = false }: { by: string; now?: boolean }): Taken {
+function resume(draft: Draft, run: UpdateRun, { by, now = false }: { by: string; now?: boolean }): OrderResponse {
   if (run.paused === undefined && !now) return { ok: true, code: 'resumed', sentence: 'The update was not paused.' }
   draft.put('updateRuns', run.id, { ...resumed(run, draft.now), ignoresWindows: run.ignoresWindows || now })
   draft.report('update-resumed', `${by}: The update is resumed.`)
   return { ok: true, code: 'resumed', sentence: 'The update is resumed.' }
 }
 
-function abort(draft: Draft, run: UpdateRun, { by, force = false }: { by: string; force?: boolean }): Taken {
+function abort(draft: Draft, run: UpdateRun, { by, force = false }: { by: string; force?: boolean }): OrderResponse {
   const host = currentHost(run)
   if (force || host?.startedAt === undefined) {
     return { ok: true, code: 'aborted', sentence: endRun(draft, { ...run, abortedBy: by }) }

@@ -1,7 +1,7 @@
 import { list } from '../phrase.ts'
-import type { UpdateNode, UpdateSight, UpdateSite } from '../state/features/update-observation.ts'
+import type { UpdateNode, UpdateObservation, UpdateSite } from '../state/features/update-observation.ts'
 import { HOST_STEPS } from '../state/features/updates.ts'
-import type { RunEdit } from './run-edit.ts'
+import type { UpdateRunEditor } from './run-edit.ts'
 
 /** Nodes report each other's uptime with different delays. */
 const UPTIME_SLACK_S = 30
@@ -10,10 +10,10 @@ const UPTIME_SLACK_S = 30
  * Stops the run when another node leaves the cluster. The update may be the cause, so the run stays stopped if the node
  * returns. A node that fenced itself while the cluster had no quorum is detected by its uptime.
  */
-export function watchOtherNodes(edit: RunEdit, sight: UpdateSight): void {
+export function watchOtherNodes(edit: UpdateRunEditor, observation: UpdateObservation): void {
   const { host, cluster, startedAt, step, uptimes } = edit.host
-  const site = sight.sites[cluster]
-  if (site === undefined || startedAt === undefined || (step === 'booting' && isAlone(site, host))) return
+  const site = observation.sites[cluster]
+  if (site === undefined || startedAt === undefined || (step === 'booting' && areOtherNodesOffline(site, host))) return
   const others = site.nodes.filter((node) => node.host !== host)
   if (uptimes === undefined)
     edit.setHost({ uptimes: Object.fromEntries(others.map(({ node, uptimeS }) => [node, uptimeS])) })
@@ -32,6 +32,6 @@ export function watchOtherNodes(edit: RunEdit, sight: UpdateSight): void {
  * Reports whether all other nodes appear offline. A node that has just booted may have the QDevice's vote before it
  * sees them.
  */
-export function isAlone({ nodes }: UpdateSite, host: string): boolean {
+export function areOtherNodesOffline({ nodes }: UpdateSite, host: string): boolean {
   return nodes.length > 1 && nodes.every((node) => node.host === host || !node.online)
 }

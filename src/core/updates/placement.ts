@@ -1,9 +1,9 @@
 import type { Hold } from '../codes.ts'
-import { clause, list } from '../phrase.ts'
-import type { Mobility, UpdateGuest, UpdateNode, UpdateSite } from '../state/features/update-observation.ts'
-import type { GuestWay, Placement, UpdatesPolicy } from '../state/features/updates.ts'
-import { guestOrders } from '../ups/guests/progress.ts'
-import type { Scene } from './scene.ts'
+import { asClause, list } from '../phrase.ts'
+import type { MigrationConstraints, UpdateGuest, UpdateNode, UpdateSite } from '../state/features/update-observation.ts'
+import type { GuestHandling, Placement, UpdatesPolicy } from '../state/features/updates.ts'
+import { groupByShutdownOrder } from '../ups/guests/progress.ts'
+import type { HostContext } from './scene.ts'
 import { guestsOn, runningOn } from './site.ts'
 import { volumeRefusal } from './volumes.ts'
 
@@ -13,8 +13,8 @@ export type Placements = { readonly placements: readonly Placement[]; readonly o
  * Decides what happens to each running guest of a host, and lists them in Proxmox's shutdown order. Each guest goes to
  * the node with the most remaining memory.
  */
-export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolean): Placements {
-  const { site, node } = scene
+export function placeGuests(policy: UpdatesPolicy, context: HostContext, reboots: boolean): Placements {
+  const { site, node } = context
   const guests = runningOn(site, node.node)
   const freeBytes = new Map(site.nodes.map((each) => [each, budgetBytes(policy, site, each)]))
   const free = (target: UpdateNode) => freeBytes.get(target) ?? 0
@@ -25,9 +25,9 @@ export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolea
   const placed = new Map<UpdateGuest, Placement>()
   const objections: Hold[] = []
   for (const guest of guests.toSorted((a, b) => Number(b.ha) - Number(a.ha) || b.memoryBytes - a.memoryBytes)) {
-    const mobility = scene.mobility[guest.guest]
+    const mobility = context.mobility[guest.guest]
     if (mobility?.ok !== true) {
-      const why = mobility === undefined ? 'Proxmox did not list it as running' : clause(mobility.sentence)
+      const why = mobility === undefined ? 'Proxmox did not list it as running' : asClause(mobility.sentence)
       objections.push({
         code: 'guest-unknown',
         sentence: `The migration targets of ${guest.name} could not be determined: ${why}.`,
@@ -35,12 +35,12 @@ export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolea
       continue
     }
     const others = site.nodes.filter((other) => other.node !== node.node)
-    const refusal = (target: UpdateNode) => refusalOf(guest, mobility.value, target, free(target))
+    const refusal = (target: UpdateNode) => whyNotTarget(guest, mobility.value, target, free(target))
     const [target] = others.filter((other) => refusal(other) === undefined).sort((a, b) => free(b) - free(a))
-    const tie = tieOf(policy, guest, mobility.value, scene)
+    const tie = whyUnmovable(policy, guest, mobility.value, context)
     if (tie !== undefined || target === undefined) {
       const why = tie ?? list(others.map((other) => `${other.node} ${refusal(other)}`))
-      const placement = unmoved(policy, scene, guest, why, reboots)
+      const placement = unmovablePlacement(policy, context, guest, why, reboots)
       placed.set(guest, placement)
       // An offline node may have room once it is back.
       const lasting = tie !== undefined || others.every(takesGuests)
@@ -55,9 +55,9 @@ export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolea
     const chosen = byHa ? allowed.reduce((best, each) => (servicesOn(each) < servicesOn(best) ? each : best)) : target
     if (guest.ha) services.set(chosen, servicesOn(chosen) + 1)
     freeBytes.set(chosen, free(chosen) - guest.memoryBytes)
-    placed.set(guest, moved(guest, chosen.node, byHa))
+    placed.set(guest, migrationPlacement(guest, chosen.node, byHa))
   }
-  const inOrder = guestOrders(guests).flat()
+  const inOrder = groupByShutdownOrder(guests).flat()
   return { placements: inOrder.flatMap((guest) => placed.get(guest) ?? []), objections }
 }
 
@@ -77,7 +77,7 @@ function takesGuests({ online, inMaintenance, stopping }: UpdateNode): boolean {
   return online && !inMaintenance && !stopping
 }
 
-function localStorages({ storages }: Mobility, { node }: Scene): readonly string[] {
+function localStorages({ storages }: MigrationConstraints, { node }: HostContext): readonly string[] {
   return storages.filter((name) => !node.storages.some(({ storage, shared }) => storage === name && shared))
 }
 
@@ -86,20 +86,30 @@ function shutDownTag(policy: UpdatesPolicy, { tags }: UpdateGuest): string | und
 }
 
 /** Returns why a guest cannot migrate to any node, or undefined if it can. */
-function tieOf(policy: UpdatesPolicy, guest: UpdateGuest, mobility: Mobility, scene: Scene): string | undefined {
+function whyUnmovable(
+  policy: UpdatesPolicy,
+  guest: UpdateGuest,
+  mobility: MigrationConstraints,
+  context: HostContext,
+): string | undefined {
   const tag = shutDownTag(policy, guest)
   if (tag !== undefined) return `it has the tag ${tag}`
-  if (scene.site.nodes.length === 1) return 'there is no other node'
+  if (context.site.nodes.length === 1) return 'there is no other node'
   if (mobility.ties.length > 0) return `it uses ${list(mobility.ties)}`
-  const [refusal] = (mobility.volumes ?? []).flatMap((volume) => volumeRefusal(guest, volume, scene.node) ?? [])
+  const [refusal] = (mobility.volumes ?? []).flatMap((volume) => volumeRefusal(guest, volume, context.node) ?? [])
   if (refusal !== undefined) return refusal
-  const local = localStorages(mobility, scene)
+  const local = localStorages(mobility, context)
   if (local.length === 0 || guest.replicatedTo.length > 0 || policy.localDisks === 'copy') return undefined
   return `it has disks on local storage (${list(local)}), which only updates.localDisks: copy would move`
 }
 
 /** Returns why a guest cannot migrate to this node, as text that follows the node's name. */
-function refusalOf(guest: UpdateGuest, mobility: Mobility, target: UpdateNode, freeBytes: number): string | undefined {
+function whyNotTarget(
+  guest: UpdateGuest,
+  mobility: MigrationConstraints,
+  target: UpdateNode,
+  freeBytes: number,
+): string | undefined {
   const { replicatedTo, memoryBytes } = guest
   if (!takesGuests(target)) return 'is not in service'
   if (guest.ha && mobility.confinedTo?.includes(target.node) === false) return 'is excluded by an HA rule'
@@ -115,17 +125,23 @@ function refusalOf(guest: UpdateGuest, mobility: Mobility, target: UpdateNode, f
   return mobility.refusedBy[target.node]
 }
 
-function placement({ guest, name }: UpdateGuest, way: GuestWay, words: string): Placement {
+function placement({ guest, name }: UpdateGuest, way: GuestHandling, words: string): Placement {
   return { guest, name, way, sentence: `${name} (${guest}) ${words}.` }
 }
 
-function moved(guest: UpdateGuest, target: string, byHa: boolean): Placement {
+function migrationPlacement(guest: UpdateGuest, target: string, byHa: boolean): Placement {
   const how = guest.guest.startsWith('lxc/') ? 'with a restart' : 'live'
   if (byHa) return { ...placement(guest, 'ha', `is migrated ${how} by HA, to a node of its choice`), target }
   return { ...placement(guest, 'migrate', `is migrated ${how} to ${target}`), target }
 }
 
-function unmoved(policy: UpdatesPolicy, scene: Scene, guest: UpdateGuest, why: string, reboots: boolean): Placement {
+function unmovablePlacement(
+  policy: UpdatesPolicy,
+  context: HostContext,
+  guest: UpdateGuest,
+  why: string,
+  reboots: boolean,
+): Placement {
   // An HA guest cannot stay, because in maintenance HA would try to move it forever.
   if (!reboots && !guest.ha) return placement(guest, 'stay', `keeps running, since there is no reboot and ${why}`)
   const comesBack = guest.onboot && !guest.ha
@@ -139,11 +155,11 @@ function unmoved(policy: UpdatesPolicy, scene: Scene, guest: UpdateGuest, why: s
   if (!guest.runsWatchdog && policy.unmovableGuests === 'refuse' && shutDownTag(policy, guest) === undefined) {
     const tag = policy.shutDownTags[0] === undefined ? '' : `tag it ${policy.shutDownTags[0]} or `
     const advice = `To have it shut down meanwhile, ${tag}set updates.unmovableGuests: shut-down`
-    return placement(guest, 'blocked', `cannot leave ${scene.host}: ${why}. ${advice}`)
+    return placement(guest, 'blocked', `cannot leave ${context.host}: ${why}. ${advice}`)
   }
   // On the watchdog's own host, any guest may be running the watchdog, and nothing would start it again after a
   // shutdown.
-  if ((guest.runsWatchdog || scene.runsWatchdog) && comesBack) {
+  if ((guest.runsWatchdog || context.runsWatchdog) && comesBack) {
     return placement(guest, 'with-host', `stops and starts with the reboot: ${why}`)
   }
   return placement(guest, 'shut-down', `is shut down, and started again afterwards: ${why}`)

@@ -1,6 +1,6 @@
 import { endAttempt, mayRetry, NO_ATTEMPT, sendAttempt } from '../actions/attempt.ts'
 import type { Hold } from '../codes.ts'
-import { clause, spell } from '../phrase.ts'
+import { asClause, durationText } from '../phrase.ts'
 import { currentHost, hasStopped } from '../queries/live-update.ts'
 import type { Draft } from '../state/draft.ts'
 import { type ActionResult, describeAction } from '../state/features/cluster-actions.ts'
@@ -26,7 +26,7 @@ const ACTION_LIMIT_MS = 10 * 60_000
 const START_GRACE_MS = 2 * 60_000
 
 /** Edits the active run during one decision. Every change is written straight to the draft. */
-export class RunEdit {
+export class UpdateRunEditor {
   readonly draft: Draft
   readonly policy: UpdatesPolicy
   readonly #id: string
@@ -98,7 +98,8 @@ export class RunEdit {
   wait(code: string, sentence: string, deadlineMs = this.#deadlineMs()): void {
     const { waiting } = this.run
     const since = waiting?.since ?? this.draft.now
-    if (this.isPast(since, deadlineMs)) this.stop(code, `${sentence} The update has waited for ${spell(deadlineMs)}.`)
+    if (this.isPast(since, deadlineMs))
+      this.stop(code, `${sentence} The update has waited for ${durationText(deadlineMs)}.`)
     else if (waiting?.sentence !== sentence || waiting.since !== since) this.set({ waiting: { code, sentence, since } })
   }
 
@@ -154,7 +155,7 @@ export class RunEdit {
     const before = last !== undefined && (last.subject ?? last.what) === (subject ?? what) ? last : NO_ATTEMPT
     if (!mayRetry(draft, before)) return undefined
     if (before.attempts >= MAX_ATTEMPTS) {
-      return `Could not ${last?.what}: ${clause(before.lastError ?? 'it was accepted, but had no effect')}.`
+      return `Could not ${last?.what}: ${asClause(before.lastError ?? 'it was accepted, but had no effect')}.`
     }
     const limitMs = this.#limitMs(work)
     const sent = sendAttempt(draft, before, limitMs, (id) => ({

@@ -1,13 +1,18 @@
 import type { Hold } from '../codes.ts'
 import type { Result } from '../result.ts'
 import type { HostFacts } from '../state/features/update-host.ts'
-import type { HostSight, UpdateNode, UpdateSight, UpdateSite } from '../state/features/update-observation.ts'
+import type {
+  HostObservation,
+  UpdateNode,
+  UpdateObservation,
+  UpdateSite,
+} from '../state/features/update-observation.ts'
 import type { HostUpdate } from '../state/features/updates.ts'
 import { feedsOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 
 /** The part of an observation that concerns one host. */
-export type Scene = HostSight & {
+export type HostContext = HostObservation & {
   readonly host: string
   readonly site: UpdateSite
   readonly node: UpdateNode
@@ -17,13 +22,17 @@ export type Scene = HostSight & {
 }
 
 /** A host's observation together with the facts read over SSH, which are required to begin any work. */
-export type FullScene = Scene & { readonly facts: HostFacts }
+export type InspectedHostContext = HostContext & { readonly facts: HostFacts }
 
-type Seen<Found> = Result<{ scene: Found }, Hold & { readonly ok: false }>
+type HostContextResult<Found> = Result<{ context: Found }, Hold & { readonly ok: false }>
 
-export function sceneOf(state: State, sight: UpdateSight, { host, cluster }: HostUpdate): Seen<Scene> {
-  const site = sight.sites[cluster]
-  const seen = sight.hosts[host]
+export function hostContextOf(
+  state: State,
+  observation: UpdateObservation,
+  { host, cluster }: HostUpdate,
+): HostContextResult<HostContext> {
+  const site = observation.sites[cluster]
+  const seen = observation.hosts[host]
   if (site === undefined || seen === undefined) {
     const sentence = `No node of cluster ${cluster} reports its state with quorum; proxmox-watchdog cluster shows why.`
     return { ok: false, code: 'cluster-unknown', sentence }
@@ -35,28 +44,32 @@ export function sceneOf(state: State, sight: UpdateSight, { host, cluster }: Hos
   }
   return {
     ok: true,
-    scene: {
+    context: {
       ...seen,
       host,
       site,
       node,
-      alerts: sight.alerts,
-      patching: sight.patching,
-      runsWatchdog: runsWatchdog(state, host),
+      alerts: observation.alerts,
+      patching: observation.patching,
+      runsWatchdog: hostsWatchdog(state, host),
     },
   }
 }
 
-export function fullSceneOf(state: State, sight: UpdateSight, host: HostUpdate): Seen<FullScene> {
-  const seen = sceneOf(state, sight, host)
+export function inspectedHostContextOf(
+  state: State,
+  observation: UpdateObservation,
+  host: HostUpdate,
+): HostContextResult<InspectedHostContext> {
+  const seen = hostContextOf(state, observation, host)
   if (!seen.ok) return seen
-  const { inspected } = seen.scene
-  if (inspected.ok) return { ok: true, scene: { ...seen.scene, facts: inspected.facts } }
+  const { inspected } = seen.context
+  if (inspected.ok) return { ok: true, context: { ...seen.context, facts: inspected.facts } }
   // Once work on the host has begun, a lost connection must not leave it out of service.
   return { ok: false, code: 'ssh', sentence: inspected.sentence, lasting: host.startedAt === undefined }
 }
 
-export function runsWatchdog(state: State, name: string): boolean {
+export function hostsWatchdog(state: State, name: string): boolean {
   const host = state.policy.hosts.find((each) => each.name === name)
   return host !== undefined && (host.runsHere || feedsOf(state).peers[host.cluster]?.carriesUs.includes(name) === true)
 }

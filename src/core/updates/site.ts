@@ -1,10 +1,10 @@
 import { majorOf } from '../audit/access/features.ts'
 import { missingFor, type Permissions } from '../audit/access/missing.ts'
-import { isUs } from '../cluster/feeds.ts'
+import { isWatchdogGuest } from '../cluster/feeds.ts'
 import type { ClusterModel, GuestModel, ReplicationModel } from '../cluster/model-types.ts'
 import { endedOk, isRunning } from '../cluster/tasks.ts'
 import type { Section, StorageStatus, Task } from '../cluster/types.ts'
-import { uncutTasks } from '../cluster/uncut-tasks.ts'
+import { uninterruptibleTasks } from '../cluster/uncut-tasks.ts'
 import { memoized } from '../state/derived.ts'
 import type { UpdateGuest, UpdateNode, UpdateSite } from '../state/features/update-observation.ts'
 import { type At, elapsedMs } from '../time.ts'
@@ -22,10 +22,10 @@ export type SiteSources = {
   readonly readSince: At
 }
 
-const ESSENTIAL: readonly Section[] = ['status', 'resources', 'ha', 'tasks']
-const OF_QUORUM: readonly Section[] = ['votes', 'qdevice']
+const ESSENTIAL_SECTIONS: readonly Section[] = ['status', 'resources', 'ha', 'tasks']
+const QUORUM_SECTIONS: readonly Section[] = ['votes', 'qdevice']
 /** The sections that are read again for each observation. */
-export const SITE_SECTIONS: readonly Section[] = [...ESSENTIAL, ...OF_QUORUM, 'replication', 'ceph']
+export const SITE_SECTIONS: readonly Section[] = [...ESSENTIAL_SECTIONS, ...QUORUM_SECTIONS, 'replication', 'ceph']
 const REPLICATION_SLACK_S = 600
 
 /**
@@ -36,7 +36,7 @@ export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateS
   const { margin, sections } = model
   const maxAgeMs = elapsedMs(sources.readSince, model.at)
   const isNew = (section: Section) => (sections[section]?.ageMs ?? Number.POSITIVE_INFINITY) <= maxAgeMs
-  const needed = model.nodes.length === 1 ? ESSENTIAL : [...ESSENTIAL, ...OF_QUORUM]
+  const needed = model.nodes.length === 1 ? ESSENTIAL_SECTIONS : [...ESSENTIAL_SECTIONS, ...QUORUM_SECTIONS]
   if (margin === undefined || !needed.every(isNew)) return undefined
   const { guests, ha, ceph, cephFlags, cephTroubles } = siteOf(model, sources.hostOf, sources.permissions)
   const judged = new Map(model.guests.map((guest) => [guest.id, guest]))
@@ -60,7 +60,7 @@ export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateS
         replicationJobs: own.map(({ target, idle }) => ({ target, isRemoved: idle === 'being removed' })),
         lastFailure: failed && (sources.explained?.get(failed.upid) ?? failed.status),
         isStoppedInHa: found.ha?.requestState === 'stopped',
-        runsWatchdog: isUs(found, sources.ownAddresses),
+        runsWatchdog: isWatchdogGuest(found, sources.ownAddresses),
       }
     }),
     ha: {
@@ -72,7 +72,7 @@ export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateS
       canDisarm: ha.way === 'disarm',
       cannotRelease: ha.why,
     },
-    tasks: Object.values(uncutTasks(model)),
+    tasks: Object.values(uninterruptibleTasks(model)),
     replication: jobs.map((job) => ({ job: job.id, isStale: isStale(job, model.at) })),
     ceph: ceph || cephHangs ? { noout: cephFlags?.includes('noout') === true, troubles } : undefined,
     missingPrivileges: missingPrivileges(model, sources.permissions, ceph),

@@ -5,25 +5,25 @@ import { endRequest } from '../power/requests.ts'
 import { currentHost, hasStopped, liveRun } from '../queries/live-update.ts'
 import type { Draft } from '../state/draft.ts'
 import type { ActionResult } from '../state/features/cluster-actions.ts'
-import type { UpdateSight, WantedSight } from '../state/features/update-observation.ts'
+import type { UpdateObservation, WantedObservation } from '../state/features/update-observation.ts'
 import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
 import { metaOf, roundOf } from '../state/initial.ts'
 import type { Input, State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
 import { clusterObjections, powerObjection } from './checks.ts'
-import { takeUpdateOrder } from './orders.ts'
+import { handleUpdateOrder } from './orders.ts'
 import { watchOtherNodes } from './other-nodes.ts'
-import { RunEdit, stopRun, withResult } from './run-edit.ts'
-import { type FullScene, fullSceneOf, type Scene, sceneOf } from './scene.ts'
-import { awaitWindow, check, isWindowOpen, survey } from './steps/check.ts'
+import { stopRun, UpdateRunEditor, withResult } from './run-edit.ts'
+import { type HostContext, hostContextOf, type InspectedHostContext, inspectedHostContextOf } from './scene.ts'
+import { awaitWindow, check, checkAllHosts, isWindowOpen } from './steps/check.ts'
 import { drain, enterMaintenance } from './steps/drain.ts'
 import { finishHost, observeCanary } from './steps/finish.ts'
 import { awaitBoot, reboot } from './steps/reboot.ts'
 import { leaveMaintenance, returnGuests, startGuests } from './steps/restore.ts'
-import { unitOf, upgrade, watchUpgrade } from './steps/upgrade.ts'
+import { upgrade, upgradeUnitName, watchUpgrade } from './steps/upgrade.ts'
 
 /** The cluster data of an older observation is discarded, because the process was stalled or the API is too slow. */
-const SIGHT_FRESH_MS = 2 * 60_000
+const MAX_OBSERVATION_AGE_MS = 2 * 60_000
 const CHECK_FRESH_MS = 10 * 60_000
 const LOST: ActionResult = { outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' }
 const RESTARTED: ActionResult = {
@@ -37,7 +37,7 @@ const RESTARTED: ActionResult = {
  * the previous action ended. It runs after the power failure plan and before recovery.
  */
 export function stepUpdates(draft: Draft, input: Input): void {
-  if (input.kind === 'update-order') takeUpdateOrder(draft, input.order)
+  if (input.kind === 'update-order') handleUpdateOrder(draft, input.order)
   const run = liveRun(draft.state)
   if (run !== undefined && !roundOf(draft.state).stopping) stepRun(draft, run, input)
   keepLease(draft)
@@ -56,11 +56,14 @@ function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
     const sentence = `${currentHost(run)?.host} is no longer configured for updates. Configure it again, or abort with --force.`
     stopRun(draft, run, 'not-configured', sentence)
   } else if (isUpAfterStop(draft.state, run)) {
-    new RunEdit(draft, policy, run.id).setHost({ upSinceStop: true })
-  } else if (input.kind === 'update-sight' && input.run === run.id && input.turn === run.turn) {
-    const { at } = input.sight
-    const isFresh = Math.max(elapsedMs(at, draft.now), draft.now.wallMs - at.wallMs) < SIGHT_FRESH_MS
-    advance(new RunEdit(draft, policy, run.id), isFresh ? input.sight : { ...input.sight, sites: {} })
+    new UpdateRunEditor(draft, policy, run.id).setHost({ upSinceStop: true })
+  } else if (input.kind === 'update-observation' && input.run === run.id && input.turn === run.turn) {
+    const { at } = input.observation
+    const isFresh = Math.max(elapsedMs(at, draft.now), draft.now.wallMs - at.wallMs) < MAX_OBSERVATION_AGE_MS
+    advance(
+      new UpdateRunEditor(draft, policy, run.id),
+      isFresh ? input.observation : { ...input.observation, sites: {} },
+    )
   }
 }
 
@@ -76,11 +79,11 @@ function isUpAfterStop(state: State, run: UpdateRun): boolean {
 }
 
 /** Returns what to observe for the next decision, or undefined if no observation could change anything. */
-export function wantedSight(state: State, run: UpdateRun, now: At): WantedSight | undefined {
+export function nextObservationRequest(state: State, run: UpdateRun, now: At): WantedObservation | undefined {
   const current = currentHost(run)
   if (current === undefined || (run.lastAction !== undefined && run.lastAction.result === undefined)) return undefined
   const { host, cluster, step, upgrade: unit } = current
-  if (unit?.state === 'running') return [{ host, cluster, unit: unitOf(run, unit.attempt), mobility: false }]
+  if (unit?.state === 'running') return [{ host, cluster, unit: upgradeUnitName(run, unit.attempt), mobility: false }]
   if (isIdle(run, current)) return undefined
   if (powerObjection(state, now) !== undefined) return []
   const checked = ({ host, cluster, work }: HostUpdate) => {
@@ -102,42 +105,42 @@ function isIdle(run: UpdateRun, { step }: HostUpdate): boolean {
 }
 
 /** Advances the current host by one step. */
-export function advance(edit: RunEdit, sight: UpdateSight): void {
+export function advance(edit: UpdateRunEditor, observation: UpdateObservation): void {
   const { run, host } = edit
   const { state, now } = edit.draft
   const power = powerObjection(state, now)
-  if (power === undefined && !isIdle(run, host)) watchOtherNodes(edit, sight)
+  if (power === undefined && !isIdle(run, host)) watchOtherNodes(edit, observation)
   else if (host.uptimes !== undefined) edit.setHost({ uptimes: undefined })
   if (host.upgrade?.state === 'running') {
-    const seen = sight.hosts[host.host]
+    const seen = observation.hosts[host.host]
     return seen && watchUpgrade(edit, host.upgrade, seen)
   }
   if (isIdle(edit.run, host)) return
   if (power !== undefined) return edit.rest(power.code, power.sentence)
-  if (!run.surveyed) return survey(edit, sight)
+  if (!run.surveyed) return checkAllHosts(edit, observation)
   switch (host.step) {
     case 'pending':
-      return awaitWindow(edit, sight)
+      return awaitWindow(edit, observation)
     case 'checking':
-      return isWindowOpen(edit, sight) ? withHost(edit, sight, check) : edit.go('pending')
+      return isWindowOpen(edit, observation) ? withHost(edit, observation, check) : edit.go('pending')
     case 'entering-maintenance':
-      return takeOut(edit, sight, enterMaintenance)
+      return runTakeOutStep(edit, observation, enterMaintenance)
     case 'draining':
-      return takeOut(edit, sight, drain)
+      return runTakeOutStep(edit, observation, drain)
     case 'upgrading':
-      return takeOut(edit, sight, upgrade)
+      return runTakeOutStep(edit, observation, upgrade)
     case 'rebooting':
-      return takeOut(edit, sight, reboot)
+      return runTakeOutStep(edit, observation, reboot)
     case 'booting':
-      return awaitBoot(edit, sight)
+      return awaitBoot(edit, observation)
     case 'starting-guests':
-      return putBack(edit, sight, startGuests)
+      return runRestoreStep(edit, observation, startGuests)
     case 'leaving-maintenance':
-      return putBack(edit, sight, leaveMaintenance)
+      return runRestoreStep(edit, observation, leaveMaintenance)
     case 'returning-guests':
-      return putBack(edit, sight, returnGuests)
+      return runRestoreStep(edit, observation, returnGuests)
     case 'observing':
-      return run.abortedBy === undefined ? withHost(edit, sight, observeCanary) : finishHost(edit)
+      return run.abortedBy === undefined ? withHost(edit, observation, observeCanary) : finishHost(edit)
   }
 }
 
@@ -145,35 +148,47 @@ export function advance(edit: RunEdit, sight: UpdateSight): void {
  * Reports whether the run may act. An abort is an operator's request, so a pause of automatic actions does not block
  * it.
  */
-function mayAct(edit: RunEdit): boolean {
+function mayAct(edit: UpdateRunEditor): boolean {
   const { state, now } = edit.draft
   const purpose = edit.run.abortedBy === undefined ? 'update' : 'update-undo'
   return !edit.isHeldBy(holdsOn(state, purpose, { host: edit.host.host }, now))
 }
 
-function withHost(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene: FullScene) => void): void {
+function withHost(
+  edit: UpdateRunEditor,
+  observation: UpdateObservation,
+  step: (edit: UpdateRunEditor, context: InspectedHostContext) => void,
+): void {
   if (!mayAct(edit)) return
-  const seen = fullSceneOf(edit.draft.state, sight, edit.host)
-  if (seen.ok) step(edit, seen.scene)
+  const seen = inspectedHostContextOf(edit.draft.state, observation, edit.host)
+  if (seen.ok) step(edit, seen.context)
   else if (seen.lasting) edit.stop(seen.code, seen.sentence)
   else edit.waitBriefly(seen.code, seen.sentence)
 }
 
 /** Runs a step that takes the host further out of service. */
-function takeOut(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene: FullScene) => void): void {
+function runTakeOutStep(
+  edit: UpdateRunEditor,
+  observation: UpdateObservation,
+  step: (edit: UpdateRunEditor, context: InspectedHostContext) => void,
+): void {
   if (edit.run.abortedBy !== undefined) return edit.go('starting-guests', { keptStopped: undefined })
-  withHost(edit, sight, (_, scene) => {
-    if (!edit.isHeldBy(clusterObjections(edit.draft.state, scene, edit.draft.now))) step(edit, scene)
+  withHost(edit, observation, (_, context) => {
+    if (!edit.isHeldBy(clusterObjections(edit.draft.state, context, edit.draft.now))) step(edit, context)
   })
 }
 
 /** Runs a step that puts the host back into service, which only requires the host to be online. */
-function putBack(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene: Scene) => void): void {
+function runRestoreStep(
+  edit: UpdateRunEditor,
+  observation: UpdateObservation,
+  step: (edit: UpdateRunEditor, context: HostContext) => void,
+): void {
   if (!mayAct(edit)) return
-  const seen = sceneOf(edit.draft.state, sight, edit.host)
+  const seen = hostContextOf(edit.draft.state, observation, edit.host)
   if (!seen.ok) edit.waitBriefly(seen.code, seen.sentence)
-  else if (!seen.scene.node.online) edit.waitBriefly('node-offline', `${edit.host.host} is offline.`)
-  else step(edit, seen.scene)
+  else if (!seen.context.node.online) edit.waitBriefly('node-offline', `${edit.host.host} is offline.`)
+  else step(edit, seen.context)
 }
 
 /**

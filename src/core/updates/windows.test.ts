@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import type { Window } from '../state/features/updates.ts'
+import type { UpdateWindow } from '../state/features/updates.ts'
 import { dayOf, isRunDue, opensInMs, parseWindow } from './windows.ts'
 
 const at = (day: string, hour: number, minute = 0) => (dayOf(day) * 24 + hour) * 60 + minute
-const windows = (text: string) => [parseWindow(text) as Window]
+const windows = (text: string) => [parseWindow(text) as UpdateWindow]
 
 test.each([
   ['saturday 02:00-05:00', at('sat', 1, 59), 1],

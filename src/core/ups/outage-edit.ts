@@ -8,10 +8,10 @@ import type { Event, State } from '../state/types.ts'
 import type { UpsPolicy } from '../state/ups-policy.ts'
 import type { At } from '../time.ts'
 
-const MAX_STORY = 200
+const MAX_OUTAGE_MESSAGES = 200
 
 /** Edits the record of a power failure during one decision. The record is written once, at the end. */
-export class OutageEdit {
+export class OutageEditor {
   readonly draft: Draft
   readonly policy: UpsPolicy
   outage: PowerOutage
@@ -81,7 +81,7 @@ export class OutageEdit {
   report(code: EventCode, sentence: string, about: Omit<Partial<Event>, 'code' | 'sentence' | 'at'> = {}): void {
     this.draft.report(code, sentence, about)
     const story = [...this.outage.story, { at: this.now, sentence }]
-    this.set({ story: story.slice(-MAX_STORY) })
+    this.set({ story: story.slice(-MAX_OUTAGE_MESSAGES) })
   }
 }
 

@@ -1,20 +1,20 @@
-import { list, spell } from '../phrase.ts'
+import { durationText, list } from '../phrase.ts'
 import type { PowerOutage } from '../state/features/ups.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
 import { flagsOf } from './ha/ceph-flags.ts'
-import { isOursToArm } from './ha/quieting.ts'
+import { mustRearmHa } from './ha/quieting.ts'
 import { endLeases } from './hosts/leases.ts'
-import type { OutageEdit } from './outage-edit.ts'
+import type { OutageEditor } from './outage-edit.ts'
 
-const KEPT = 50
+const MAX_KEPT_OUTAGES = 50
 const WATT_MS_PER_WH = 3_600_000
 
 /** Ends the power failure, reports its summary, and keeps its record. */
-export function endOutage(edit: OutageEdit): void {
+export function endOutage(edit: OutageEditor): void {
   edit.set({ phase: 'over', endedAt: edit.now })
   const sentence = reportOf(edit.outage)
-  edit.report('power-outage-over', sentence, isWhole(edit.outage) ? { severity: 'info' } : {})
+  edit.report('power-outage-over', sentence, isFullyRestored(edit.outage) ? { severity: 'info' } : {})
   endLeases(edit.draft)
   for (const id of oldest(edit.state)) edit.draft.put('powerOutages', id, undefined)
 }
@@ -22,11 +22,11 @@ export function endOutage(edit: OutageEdit): void {
 function oldest(state: State): readonly string[] {
   const ended = Object.values(state.powerOutages).filter(({ phase }) => phase === 'over')
   const byAge = ended.sort((a, b) => a.startedAt.wallMs - b.startedAt.wallMs)
-  return byAge.slice(0, Math.max(0, ended.length - KEPT + 1)).map(({ id }) => id)
+  return byAge.slice(0, Math.max(0, ended.length - MAX_KEPT_OUTAGES + 1)).map(({ id }) => id)
 }
 
 /** Reports whether everything that ran before the power failure is running again. */
-export function isWhole(outage: PowerOutage): boolean {
+export function isFullyRestored(outage: PowerOutage): boolean {
   return missingOf(outage).length === 0
 }
 
@@ -34,7 +34,7 @@ export function isWhole(outage: PowerOutage): boolean {
 export function missingOf({ hosts, guests, clusters }: PowerOutage): readonly string[] {
   return [
     ...Object.values(clusters).flatMap((cluster) => [
-      ...(isOursToArm(cluster) ? [`HA in cluster ${cluster.cluster} (still disarmed)`] : []),
+      ...(mustRearmHa(cluster) ? [`HA in cluster ${cluster.cluster} (still disarmed)`] : []),
       ...flagsOf(cluster).map((flag) => `Ceph in cluster ${cluster.cluster} (${flag} is still set)`),
     ]),
     ...Object.values(hosts)
@@ -57,21 +57,21 @@ export function reportOf(outage: PowerOutage): string {
   const { startedAt, endedAt, mainsBackAt, units, hosts } = outage
   const onBattery = Object.values(units).map(({ unit, onBatteryMs, earlierMs = 0, lowestChargePercent }) => {
     const lowest = lowestChargePercent === undefined ? '' : `, down to ${Math.round(lowestChargePercent)} %`
-    return `${unit} was on battery for ${spell(onBatteryMs + earlierMs)}${lowest}`
+    return `${unit} was on battery for ${durationText(onBatteryMs + earlierMs)}${lowest}`
   })
   const down = Object.values(hosts).filter(({ shutdownAt }) => shutdownAt !== undefined)
   const went = down.map(({ host, shutdownAt, onAt }) => {
-    const after = shutdownAt === undefined ? '' : ` after ${spell(elapsedMs(startedAt, shutdownAt))}`
+    const after = shutdownAt === undefined ? '' : ` after ${durationText(elapsedMs(startedAt, shutdownAt))}`
     const back =
       onAt === undefined || mainsBackAt === undefined
         ? ''
-        : ` and was back ${spell(elapsedMs(mainsBackAt, onAt))} after mains`
+        : ` and was back ${durationText(elapsedMs(mainsBackAt, onAt))} after mains`
     return `${host} went down${after}${back}`
   })
   const missing = missingOf(outage)
   const wh = energyWh(outage)
   return [
-    `The power failure is over${endedAt === undefined ? '' : ` after ${spell(elapsedMs(startedAt, endedAt))}`}.`,
+    `The power failure is over${endedAt === undefined ? '' : ` after ${durationText(elapsedMs(startedAt, endedAt))}`}.`,
     ...(onBattery.length === 0 ? [] : [`UPS ${list(onBattery)}.`]),
     ...(wh === undefined ? [] : [`Battery energy used: ${wh < 10 ? wh.toFixed(1) : Math.round(wh)} Wh.`]),
     went.length === 0 ? 'No node was shut down.' : `${went.join('; ')}.`,

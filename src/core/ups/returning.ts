@@ -1,15 +1,15 @@
 import { isInFlight, NO_ATTEMPT, sendPlanAction } from '../actions/attempt.ts'
-import { clause, list, spell } from '../phrase.ts'
-import { isSettled } from '../queries/plan-progress.ts'
-import { onBattery, wordOfMains } from '../queries/supply.ts'
+import { asClause, durationText, list } from '../phrase.ts'
+import { isShutdownOver } from '../queries/plan-progress.ts'
+import { mainsConfirmation, onBattery } from '../queries/supply.ts'
 import type { HostProgress, OutageUnit } from '../state/features/ups.ts'
 import { elapsedMs } from '../time.ts'
-import { drainingUnits, isOrderedDown } from './battery/runtime.ts'
+import { drainingUnits, isUnderForcedShutdown } from './battery/runtime.ts'
 import { startGuests } from './guests/start.ts'
 import { clearCephFlags } from './ha/ceph-flags.ts'
 import { armHa } from './ha/quieting.ts'
-import { bringBack, endOwnRequests, isOutOfPatience, mayStart } from './hosts/bring-back.ts'
-import type { OutageEdit } from './outage-edit.ts'
+import { endOwnRequests, hasStartTimedOut, mayStart, restartHosts } from './hosts/bring-back.ts'
+import type { OutageEditor } from './outage-edit.ts'
 import { endOutage } from './report.ts'
 
 /**
@@ -17,24 +17,24 @@ import { endOutage } from './report.ts'
  */
 const MAX_RETURN_MS = 24 * 3_600_000
 /** After this multiple of the boot timeout, HA is armed and guests are started even if a node is missing. */
-const PATIENCES = 3
+const BOOT_TIMEOUT_MULTIPLE = 3
 
 const REPLICATE_LIMIT_MS = 20_000
 const CATCH_UP_MS = 30 * 60_000
 
-const NOBODY_SAYS =
+const MAINS_UNCONFIRMED_MESSAGE =
   'No UPS reports that mains is back, but no battery can have lasted this long. The machine that runs upsd may be off.'
 
 /** Switches between the shutdown and restart phases as mains fails and returns. */
-export function followMains(edit: OutageEdit): void {
+export function followMains(edit: OutageEditor): void {
   if (edit.outage.phase === 'on-battery') return mayReturn(edit)
   if (isOnBatteryAgain(edit)) relapse(edit)
 }
 
-function isOnBatteryAgain(edit: OutageEdit): boolean {
+function isOnBatteryAgain(edit: OutageEditor): boolean {
   const { policy, state, now } = edit
   return edit.hosts().some(({ fed }) => {
-    if (isOrderedDown(state, fed)) return true
+    if (isUnderForcedShutdown(state, fed)) return true
     const rows = drainingUnits(state, policy, fed, now)
     return rows.some(({ since, low }) => {
       const leftMs = policy.debounceMs - elapsedMs(since, now)
@@ -44,22 +44,28 @@ function isOnBatteryAgain(edit: OutageEdit): boolean {
   })
 }
 
-function mayReturn(edit: OutageEdit): void {
+function mayReturn(edit: OutageEditor): void {
   const { policy, outage, state, now } = edit
   // The last known status counts, even if an earlier process read it, so the restart waits for a UPS to report mains.
-  const isCarried = edit.hosts().some(({ fed }) => isOrderedDown(state, fed) || onBattery(state, policy, fed, now))
+  const isCarried = edit
+    .hosts()
+    .some(({ fed }) => isUnderForcedShutdown(state, fed) || onBattery(state, policy, fed, now))
   if (isCarried) {
     if (outage.mainsBackAt !== undefined) edit.set({ mainsBackAt: undefined })
     return
   }
   if (outage.mainsBackAt === undefined) {
-    const word = wordOfMains(state, policy, outage, now)
+    const word = mainsConfirmation(state, policy, outage, now)
     if (word === 'awaited') return
     edit.set({ mainsBackAt: now, urgent: undefined })
-    const patience = spell(policy.stableMs)
+    const patience = durationText(policy.stableMs)
     if (word === 'said')
       edit.report('power-mains-back', `Mains is back. Waiting ${patience} to be sure that it is stable.`)
-    else edit.report('power-mains-unsaid', `${NOBODY_SAYS} Whatever was shut down will be started in ${patience}.`)
+    else
+      edit.report(
+        'power-mains-unsaid',
+        `${MAINS_UNCONFIRMED_MESSAGE} Whatever was shut down will be started in ${patience}.`,
+      )
     edit.draft.wakeIn(policy.stableMs)
     return
   }
@@ -69,23 +75,23 @@ function mayReturn(edit: OutageEdit): void {
   beginReturn(edit)
 }
 
-function beginReturn(edit: OutageEdit): void {
+function beginReturn(edit: OutageEditor): void {
   edit.set({ phase: 'returning', returningAt: edit.now })
   for (const host of edit.hosts()) {
     if (host.step === 'preparing') edit.setHost(host.host, { step: 'running', since: edit.now })
   }
-  const down = edit.hosts().filter(isSettled)
+  const down = edit.hosts().filter(isShutdownOver)
   const what =
     down.length === 0
       ? 'no node had been shut down'
       : `starting ${list(down.map(({ host }) => host))}${down.length === 1 ? '' : ', in reverse order of shutdown'}`
-  const isSaid = wordOfMains(edit.state, edit.policy, edit.outage, edit.now) === 'said'
-  const why = isSaid ? `Mains has been back for ${spell(edit.policy.stableMs)}` : 'Mains is assumed to be back'
+  const isSaid = mainsConfirmation(edit.state, edit.policy, edit.outage, edit.now) === 'said'
+  const why = isSaid ? `Mains has been back for ${durationText(edit.policy.stableMs)}` : 'Mains is assumed to be back'
   edit.report('power-returning', `${why}: ${what}.`)
 }
 
 /** Returns to the shutdown phase. The same power failure continues, so two plans never run at once. */
-function relapse(edit: OutageEdit): void {
+function relapse(edit: OutageEditor): void {
   edit.report(
     'power-relapsed',
     'Mains failed again before everything was back: the stages start over for whatever is running.',
@@ -110,7 +116,7 @@ function relapse(edit: OutageEdit): void {
  * Restarts the time on battery for the stages. The battery has recharged in the meantime, and its remaining runtime is
  * checked separately.
  */
-function restartedUnits({ outage, state, now }: OutageEdit): Record<string, OutageUnit> {
+function restartedUnits({ outage, state, now }: OutageEditor): Record<string, OutageUnit> {
   const units: Record<string, OutageUnit> = {}
   for (const unit of Object.values(outage.units)) {
     const since = unit.since === undefined ? {} : { since: state.upsUnits[unit.unit]?.since ?? now }
@@ -123,7 +129,7 @@ function restartedUnits({ outage, state, now }: OutageEdit): Record<string, Outa
  * Resets a host after mains fails again. One that is up starts over, and one that was starting counts as off until it
  * replies.
  */
-function relapsed(edit: OutageEdit, host: HostProgress): Partial<HostProgress> {
+function relapsed(edit: OutageEditor, host: HostProgress): Partial<HostProgress> {
   endOwnRequests(edit, host.host)
   const fresh = { since: edit.now, ask: NO_ATTEMPT, startBegunAt: undefined, way: undefined, wayAt: undefined }
   if (host.step === 'on')
@@ -133,22 +139,22 @@ function relapsed(edit: OutageEdit, host: HostProgress): Partial<HostProgress> {
 }
 
 /** Advances the restart: first nodes, then HA and Ceph, then guests and replication, and finally the report. */
-export function comeBack(edit: OutageEdit): void {
-  if (!edit.outage.dryRun) bringBack(edit)
+export function stepRestart(edit: OutageEditor): void {
+  if (!edit.outage.dryRun) restartHosts(edit)
   const since = edit.outage.returningAt ?? edit.now
   const passedMs = elapsedMs(since, edit.now)
-  const isPatient = passedMs < PATIENCES * edit.policy.bootPatienceMs
-  if (isPatient) edit.draft.wakeIn(PATIENCES * edit.policy.bootPatienceMs - passedMs)
+  const isPatient = passedMs < BOOT_TIMEOUT_MULTIPLE * edit.policy.bootPatienceMs
+  if (isPatient) edit.draft.wakeIn(BOOT_TIMEOUT_MULTIPLE * edit.policy.bootPatienceMs - passedMs)
   const missing = edit.hosts().filter(({ step }) => step !== 'on' && step !== 'running')
   // A host whose start attempts have all timed out no longer delays HA and the other guests.
-  if (isPatient && missing.some((host) => !isOutOfPatience(edit, host))) return
+  if (isPatient && missing.some((host) => !hasStartTimedOut(edit, host))) return
   if (missing.length > 0) reportStuck(edit, missing)
   const clusters = Object.keys(edit.outage.clusters)
   const areClustersRestored = clusters.map((name) =>
     [armHa(edit, name), clearCephFlags(edit, name, isPatient)].every(Boolean),
   )
   const areGuestsBack = startGuests(edit)
-  const isCaughtUp = catchUp(edit)
+  const isCaughtUp = catchUpReplication(edit)
   const isHealthy = areClustersRestored.every(Boolean) && areGuestsBack && isCaughtUp && missing.length === 0
   if (!isHealthy && !isPatient) reportStuck(edit, missing)
   if (isHealthy || passedMs >= MAX_RETURN_MS) endOutage(edit)
@@ -157,7 +163,7 @@ export function comeBack(edit: OutageEdit): void {
 /**
  * Runs the replication jobs that have not run since the power failure, one at a time. Returns true once all have run.
  */
-function catchUp(edit: OutageEdit): boolean {
+function catchUpReplication(edit: OutageEditor): boolean {
   const { outage, now } = edit
   const since = outage.returningAt ?? now
   if (elapsedMs(since, now) >= CATCH_UP_MS) return true
@@ -183,25 +189,27 @@ function catchUp(edit: OutageEdit): boolean {
 }
 
 /** Returns the clusters in which a node was shut down, because only their replication can be behind. */
-function clustersOf(edit: OutageEdit): readonly string[] {
+function clustersOf(edit: OutageEditor): readonly string[] {
   const down = edit.hosts().filter(({ shutdownAt }) => shutdownAt !== undefined)
   return [...new Set(down.map(({ cluster }) => cluster))]
 }
 
-function reportStuck(edit: OutageEdit, missing: readonly HostProgress[]): void {
+function reportStuck(edit: OutageEditor, missing: readonly HostProgress[]): void {
   if (edit.outage.toldNotBack === true) return
   edit.set({ toldNotBack: true })
   const stuck = [
-    ...missing.map((host) => `${host.host} ${isSettled(host) ? waitsFor(edit, host) : 'is not responding'}`),
+    ...missing.map((host) => `${host.host} ${isShutdownOver(host) ? describeWait(edit, host) : 'is not responding'}`),
     ...Object.values(edit.outage.clusters).flatMap(({ cluster, ha, ceph, haAsk, cephAsk }) => [
       ...(ha === 'quiet' || ha === 'arming'
-        ? [`HA in cluster ${cluster} is not armed${because(haAsk.lastError)}`]
+        ? [`HA in cluster ${cluster} is not armed${errorSuffix(haAsk.lastError)}`]
         : []),
-      ...(ceph === 'clear' ? [] : [`the Ceph flags in cluster ${cluster} are still set${because(cephAsk.lastError)}`]),
+      ...(ceph === 'clear'
+        ? []
+        : [`the Ceph flags in cluster ${cluster} are still set${errorSuffix(cephAsk.lastError)}`]),
     ]),
     ...Object.values(edit.outage.guests)
       .filter(({ step }) => step !== 'running')
-      .map(({ name, guest, ask }) => `${name} (${guest}) is not running${because(ask.lastError)}`),
+      .map(({ name, guest, ask }) => `${name} (${guest}) is not running${errorSuffix(ask.lastError)}`),
   ]
   edit.report(
     'power-return-stuck',
@@ -209,11 +217,11 @@ function reportStuck(edit: OutageEdit, missing: readonly HostProgress[]): void {
   )
 }
 
-function waitsFor(edit: OutageEdit, { fed }: HostProgress): string {
+function describeWait(edit: OutageEditor, { fed }: HostProgress): string {
   if (mayStart(edit, fed)) return 'waits for the hosts before it'
   return `waits until UPS ${list(fed.units)} is on mains and has ${edit.policy.returnChargePercent} % charge`
 }
 
-function because(error: string | undefined): string {
-  return error === undefined ? '' : ` (${clause(error)})`
+function errorSuffix(error: string | undefined): string {
+  return error === undefined ? '' : ` (${asClause(error)})`
 }

@@ -1,9 +1,9 @@
-import { clause, list, spell } from '../phrase.ts'
+import { asClause, durationText, list } from '../phrase.ts'
 import { runsWatchdog } from '../queries/plan-progress.ts'
 import type { PowerSite } from '../state/features/ups-site.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
-import type { FedHost, UpsPolicy } from '../state/ups-policy.ts'
+import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
 import { votesWithout } from './ha/quorum.ts'
 import { budgetOf } from './timing/budget.ts'
 
@@ -31,14 +31,14 @@ export type WakingSite = {
 }
 
 /** The method that restarts a host after the plan has shut it down, or the reason why no method is reliable. */
-export type Comeback =
+export type RestartMethod =
   | { readonly by: 'outlet' | 'packet' | 'node' | 'itself' }
   | { readonly by: 'nothing'; readonly sentence: string; readonly remedy: string }
 
 /** Returns the current risks of all clusters, hosts and UPSes. */
 export function planRisks(state: State, policy: UpsPolicy): readonly PlanRisk[] {
   const sites = Object.values(state.powerSites)
-  const comebacks = comebacksOf(policy, state.policy.hosts, sites)
+  const comebacks = restartMethodsOf(policy, state.policy.hosts, sites)
   return [
     ...sites.flatMap((site) => [...haRisks(site, policy), ...accessRisks(site)]),
     ...policy.hosts.flatMap((fed) => hostRisks(state, policy, fed, comebacks.get(fed.host))),
@@ -60,7 +60,7 @@ function haRisks(site: PowerSite, policy: UpsPolicy): readonly PlanRisk[] {
     const left = site.nodes.filter(({ node }) => !gone.includes(node))
     const votes = votesWithout(site, gone)
     if (own.length === 0 || left.length === 0 || votes === undefined || votes.left >= votes.needed) continue
-    const sentence = `Cluster ${cluster} would lose quorum without ${list(own)} in stage ${name} (${votes.left} of ${votes.needed} required votes), and HA cannot be disarmed: ${clause(ha.why ?? 'there is no way to do it')}. That stage waits for the last one, and all nodes shut down together.`
+    const sentence = `Cluster ${cluster} would lose quorum without ${list(own)} in stage ${name} (${votes.left} of ${votes.needed} required votes), and HA cannot be disarmed: ${asClause(ha.why ?? 'there is no way to do it')}. That stage waits for the last one, and all nodes shut down together.`
     return [{ code: 'ha-stays-armed', subject: cluster, sentence, grave: true }]
   }
   return []
@@ -82,8 +82,8 @@ function accessRisks({ cluster, lacks = [] }: PowerSite): readonly PlanRisk[] {
 function hostRisks(
   state: State,
   policy: UpsPolicy,
-  { host, shutdownBy }: FedHost,
-  comeback: Comeback | undefined,
+  { host, shutdownBy }: UpsHostPolicy,
+  comeback: RestartMethod | undefined,
 ): readonly PlanRisk[] {
   const isStaged = policy.stages.some(({ hosts }) => hosts.includes(host))
   if (!isStaged) return []
@@ -105,7 +105,7 @@ function hostRisks(
 export function budgetRisk(state: State, policy: UpsPolicy, unit: string): PlanRisk | undefined {
   const { needMs = 0, runtimeMs = 0, marginMs } = budgetOf(state, policy, unit) ?? {}
   if (marginMs === undefined || marginMs >= 0) return undefined
-  const sentence = `UPS ${unit} has ${spell(runtimeMs)} of runtime, but shutting down its hosts takes ${spell(needMs)} plus a margin of ${spell(policy.marginMs)}. Shutdown starts as soon as mains fails, and may not finish.`
+  const sentence = `UPS ${unit} has ${durationText(runtimeMs)} of runtime, but shutting down its hosts takes ${durationText(needMs)} plus a margin of ${durationText(policy.marginMs)}. Shutdown starts as soon as mains fails, and may not finish.`
   return { code: 'too-short', subject: unit, sentence, grave: true }
 }
 
@@ -116,12 +116,12 @@ const REMEDY = 'Give it `mac` in `ups.hosts`, or an outlet (`power`).'
  * from another running node and with its MAC address (`POST /nodes/{node}/wakeonlan`, PVE/API2/Nodes.pm in pve-manager
  * 9.2), so it cannot wake the first host. A packet from the watchdog has neither requirement.
  */
-export function comebacksOf(
+export function restartMethodsOf(
   policy: UpsPolicy,
   hosts: readonly HostPolicy[],
   sites: readonly WakingSite[],
-): ReadonlyMap<string, Comeback> {
-  const found = new Map<string, Comeback>()
+): ReadonlyMap<string, RestartMethod> {
+  const found = new Map<string, RestartMethod>()
   const stageOf = (host: string) => policy.stages.findIndex((stage) => stage.hosts.includes(host))
   const runsHere = (host: string) => hosts.find(({ name }) => name === host)?.runsHere === true
   const living = new Set<string>()
@@ -151,7 +151,7 @@ export function comebacksOf(
 }
 
 function startsAlone(
-  { host, startBy, mac }: FedHost,
+  { host, startBy, mac }: UpsHostPolicy,
   hosts: readonly HostPolicy[],
   isOurs: boolean,
 ): 'itself' | 'packet' | 'outlet' | undefined {
@@ -161,8 +161,12 @@ function startsAlone(
   return startBy.includes('outlet') && hasOutlet ? 'outlet' : undefined
 }
 
-function wokenBy({ host, startBy }: FedHost, sites: readonly WakingSite[], living: ReadonlySet<string>): Comeback {
-  const nothing = (sentence: string): Comeback => ({ by: 'nothing', sentence, remedy: REMEDY })
+function wokenBy(
+  { host, startBy }: UpsHostPolicy,
+  sites: readonly WakingSite[],
+  living: ReadonlySet<string>,
+): RestartMethod {
+  const nothing = (sentence: string): RestartMethod => ({ by: 'nothing', sentence, remedy: REMEDY })
   if (!startBy.includes('wake')) {
     return nothing(
       `${host} is started only by its firmware, which takes a power cut: it stays off if mains returns before the battery is empty.`,

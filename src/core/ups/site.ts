@@ -4,7 +4,7 @@ import { isManagedByHa, whyNotReplicated } from '../cluster/guest-duty.ts'
 import { haTransition } from '../cluster/ha-transition.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import type { Ceph } from '../cluster/types.ts'
-import { holdingNodes } from '../node-watchdog/holding.ts'
+import { nodesHoldingWatchdog } from '../node-watchdog/holding.ts'
 import type { PowerSite, SiteGuest, SiteHa, SiteNode } from '../state/features/ups-site.ts'
 
 /**
@@ -17,7 +17,7 @@ export function siteOf(
 ): PowerSite {
   const { cluster, at, trusted, margin, ceph } = model
   const hasCeph = ceph !== undefined && ceph.value.health !== 'unknown'
-  const lacks = permissions === undefined ? undefined : lacksOf(permissions, hasCeph, model)
+  const lacks = permissions === undefined ? undefined : missingPrivilegesOf(permissions, hasCeph, model)
   return {
     cluster,
     at,
@@ -54,19 +54,23 @@ export function siteOf(
   }
 }
 
-const LACKING = {
+const FEATURE_BY_PRIVILEGE = {
   'Sys.PowerMgmt': 'nodes',
   'VM.PowerMgmt': 'guests',
   'Sys.Console': 'ha',
   'Sys.Modify': 'ceph',
 } as const
 
-function lacksOf(permissions: Permissions, hasCeph: boolean, { nodes }: ClusterModel): NonNullable<PowerSite['lacks']> {
+function missingPrivilegesOf(
+  permissions: Permissions,
+  hasCeph: boolean,
+  { nodes }: ClusterModel,
+): NonNullable<PowerSite['lacks']> {
   const major = majorOf(nodes.map(({ version }) => version))
   const features = ['power', ...(hasCeph ? (['ceph-flags'] as const) : [])] as const
   const missing = features.flatMap((feature) => missingFor(feature, permissions, major))
   return missing.flatMap(({ path, privilege }) => {
-    const what = LACKING[privilege as keyof typeof LACKING]
+    const what = FEATURE_BY_PRIVILEGE[privilege as keyof typeof FEATURE_BY_PRIVILEGE]
     return what === undefined ? [] : [{ for: what, sentence: `the API token lacks ${privilege} on ${path}` }]
   })
 }
@@ -116,7 +120,7 @@ function siteHa(model: ClusterModel, lacks: PowerSite['lacks']): SiteHa {
     .map(({ sid, requestState }) => ({ sid, request: requestState ?? 'started' }))
   const { busy } = haTransition(model)
   const refused = lacks?.find((each) => each.for === 'ha')
-  const holding = holdingNodes(model)
+  const holding = nodesHoldingWatchdog(model)
   const disarmed = ha.armed === 'disarmed'
   // Under `freeze`, HA accepts the shutdown of a guest without applying it, and ignores a second `disarm-ha`. Only
   // setting each service to `ignored` releases the guests (PVE/HA/Manager.pm; `service_check_ha_state` in

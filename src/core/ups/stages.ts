@@ -1,21 +1,21 @@
 import { holdsOn } from '../actions/holds.ts'
-import { list, spell } from '../phrase.ts'
-import { isIdle, isSettled, runsWatchdog } from '../queries/plan-progress.ts'
+import { durationText, list } from '../phrase.ts'
+import { isIdle, isShutdownOver, runsWatchdog } from '../queries/plan-progress.ts'
 import type { HostProgress } from '../state/features/ups.ts'
 import { elapsedMs } from '../time.ts'
-import { batteryOf, hurryOf, isOrderedDown } from './battery/runtime.ts'
+import { batteryOf, isUnderForcedShutdown, urgencyOf } from './battery/runtime.ts'
 import { guestKey } from './guests/progress.ts'
 import { shedGuests, stopGroups } from './guests/stop.ts'
 import { releaseOldFlags } from './ha/ceph-flags.ts'
-import { quietHa } from './ha/quieting.ts'
-import { isBatteryInDoubt, staleBatteryAt, standingOf } from './hosts/after-blackout.ts'
+import { releaseHaWatchdogs } from './ha/quieting.ts'
+import { isBatteryInDoubt, shutdownValidityOf, staleBatteryAt } from './hosts/after-blackout.ts'
 import { shutHostDown } from './hosts/shut-down.ts'
-import type { OutageEdit } from './outage-edit.ts'
-import { type Due, dueFor } from './timing/due.ts'
+import type { OutageEditor } from './outage-edit.ts'
+import { type DueReason, dueFor } from './timing/due.ts'
 import { reviewPostponement } from './timing/postpone.ts'
 
 /** Advances the shutdown stages while on battery, or while a committed stage finishes. */
-export function runStages(edit: OutageEdit): void {
+export function runStages(edit: OutageEditor): void {
   noteUrgency(edit)
   reviewPostponement(edit)
   edit.outage.stages.forEach((_stage, index) => {
@@ -23,19 +23,19 @@ export function runStages(edit: OutageEdit): void {
   })
   if (edit.outage.dryRun) return
   releaseOldFlags(edit)
-  stopShed(edit)
+  stopShedGuests(edit)
   followHa(edit)
   for (const host of edit.hosts()) shutHostDown(edit, host.host)
   finishStages(edit)
-  forgetOrders(edit)
+  latchCompletedForcedShutdowns(edit)
 }
 
 /** Reports a low battery or a forced shutdown once for as long as it lasts. */
-function noteUrgency(edit: OutageEdit): void {
+function noteUrgency(edit: OutageEditor): void {
   const { state, policy, outage, now } = edit
   for (const host of edit.hosts()) {
-    if (host.stage < 0 || isSettled(host)) continue
-    const hurry = hurryOf(state, policy, outage, host.fed, now)
+    if (host.stage < 0 || isShutdownOver(host)) continue
+    const hurry = urgencyOf(state, policy, outage, host.fed, now)
     if (hurry === undefined) continue
     if (outage.urgent?.code === hurry.because) return
     edit.set({ urgent: { at: now, code: hurry.because, sentence: hurry.sentence } })
@@ -44,13 +44,13 @@ function noteUrgency(edit: OutageEdit): void {
   }
 }
 
-function runStage(edit: OutageEdit, index: number): void {
+function runStage(edit: OutageEditor, index: number): void {
   const stage = edit.outage.stages[index]
   if (stage === undefined || !isTurnOf(edit, index)) return
   const due = edit
     .hosts()
     .map((host) => ({ host, due: dueIn(edit, host, index) }))
-    .filter((one): one is { host: HostProgress; due: Due } => one.due !== undefined)
+    .filter((one): one is { host: HostProgress; due: DueReason } => one.due !== undefined)
   const own = due.filter(({ host }) => host.stage === index && host.step === 'running')
   const isShedding = stage.plan.shedTags.length > 0 && due.length > 0 && stage.begunAt === undefined
   if (own.length === 0 && !isShedding) return
@@ -70,7 +70,7 @@ function runStage(edit: OutageEdit, index: number): void {
  * Reports a stage that dry-run mode blocks. It stays due, and begins once the mode is `act`. Its `why` records that it
  * was reported.
  */
-function holdStage(edit: OutageEdit, index: number, due: Due): void {
+function holdStage(edit: OutageEditor, index: number, due: DueReason): void {
   const stage = edit.outage.stages[index]
   if (stage === undefined || stage.why !== undefined) return
   edit.setStage(index, { why: due.sentence })
@@ -78,7 +78,7 @@ function holdStage(edit: OutageEdit, index: number, due: Due): void {
   edit.report('power-stage-would-begin', sentence)
 }
 
-function dueIn(edit: OutageEdit, host: HostProgress, index: number): Due | undefined {
+function dueIn(edit: OutageEditor, host: HostProgress, index: number): DueReason | undefined {
   // A host without a stage stays up, but its tagged guests may be shut down.
   if (host.stage >= 0 && host.stage < index) return undefined
   if (isBatteryInDoubt(edit, host)) return undefined
@@ -89,21 +89,23 @@ function dueIn(edit: OutageEdit, host: HostProgress, index: number): Due | undef
  * Reports whether a stage may begin. Stages run in order, but in an urgent shutdown all prepare at once and only the
  * nodes go in order.
  */
-function isTurnOf(edit: OutageEdit, index: number): boolean {
+function isTurnOf(edit: OutageEditor, index: number): boolean {
   const { state, policy, outage, now } = edit
-  const isInHurry = edit.hosts().some((host) => hurryOf(state, policy, outage, host.fed, now) !== undefined)
+  const isInHurry = edit.hosts().some((host) => urgencyOf(state, policy, outage, host.fed, now) !== undefined)
   return (
     isInHurry ||
-    edit.hosts().every((host) => host.stage >= index || isSettled(host) || isIdle(host) || waits(edit, host))
+    edit
+      .hosts()
+      .every((host) => host.stage >= index || isShutdownOver(host) || isIdle(host) || waitsForLaterStages(edit, host))
   )
 }
 
 /** Reports whether a host waits for later stages, because its stage was deferred or it runs the watchdog. */
-function waits({ state, outage }: OutageEdit, host: HostProgress): boolean {
+function waitsForLaterStages({ state, outage }: OutageEditor, host: HostProgress): boolean {
   return host.step === 'preparing' && (runsWatchdog(state, host) || outage.stages[host.stage]?.deferred !== undefined)
 }
 
-function beginStage(edit: OutageEdit, index: number, due: Due, own: readonly { host: HostProgress }[]): void {
+function beginStage(edit: OutageEditor, index: number, due: DueReason, own: readonly { host: HostProgress }[]): void {
   const stage = edit.outage.stages[index]
   if (stage === undefined) return
   edit.setStage(index, {
@@ -120,7 +122,7 @@ function beginStage(edit: OutageEdit, index: number, due: Due, own: readonly { h
   if (due.because === 'budget' && stage.plan.afterMs !== undefined) {
     edit.report(
       'power-stage-moved',
-      `Stage ${stage.name} begins earlier than the configured ${spell(stage.plan.afterMs)}: ${due.sentence}.`,
+      `Stage ${stage.name} begins earlier than the configured ${durationText(stage.plan.afterMs)}: ${due.sentence}.`,
     )
   }
   if (edit.outage.dryRun) {
@@ -128,7 +130,7 @@ function beginStage(edit: OutageEdit, index: number, due: Due, own: readonly { h
   } else edit.report('power-stage-begun', `Stage ${stage.name} begins (${due.sentence}): ${what}.`)
 }
 
-function prepare(edit: OutageEdit, index: number, host: HostProgress): void {
+function prepare(edit: OutageEditor, index: number, host: HostProgress): void {
   const { ha } = edit.cluster(host.cluster)
   // Disarming HA is tried again, even if it failed in an earlier stage.
   if (ha === 'refused') edit.setCluster(host.cluster, { ha: 'armed', haSince: edit.now })
@@ -139,19 +141,19 @@ function prepare(edit: OutageEdit, index: number, host: HostProgress): void {
 /**
  * Rechecks HA while guests are being stopped, because its state may change and the LRMs release their watchdogs late.
  */
-function followHa(edit: OutageEdit): void {
+function followHa(edit: OutageEditor): void {
   const emptied = edit.hosts().filter(({ step }) => step === 'stopping-guests')
-  for (const name of new Set(emptied.map(({ cluster }) => cluster))) quietHa(edit, name)
+  for (const name of new Set(emptied.map(({ cluster }) => cluster))) releaseHaWatchdogs(edit, name)
 }
 
 /** Stops the guests that are shut down to save power. Other guests are stopped with their node. */
-function stopShed(edit: OutageEdit): void {
+function stopShedGuests(edit: OutageEditor): void {
   const shed = Object.values(edit.outage.guests).filter(({ shed, step }) => shed && step !== 'running')
   const powered = shed.filter((guest) => {
     const host = guest.host === undefined ? undefined : edit.outage.hosts[guest.host]
     if (host === undefined || host.step !== 'running') return false
     if (guest.step !== 'to-stop' || batteryOf(edit.state, edit.policy, edit.outage, host.fed, edit.now)) {
-      return standingOf(edit, host, guest.stopAskedAt ?? edit.now) === 'applies'
+      return shutdownValidityOf(edit, host, guest.stopAskedAt ?? edit.now) === 'applies'
     }
     // Mains returned before the shutdown was requested, so the guest never stopped.
     edit.setGuest(guestKey(guest), { ...guest, step: 'running' })
@@ -160,29 +162,29 @@ function stopShed(edit: OutageEdit): void {
   stopGroups(edit, powered)
 }
 
-function finishStages(edit: OutageEdit): void {
+function finishStages(edit: OutageEditor): void {
   edit.outage.stages.forEach((stage, index) => {
     if (stage.begunAt === undefined || stage.finishedAt !== undefined) return
     const own = edit.hosts().filter((host) => host.stage === index)
-    const isOver = own.every((host) => isSettled(host) || isIdle(host))
+    const isOver = own.every((host) => isShutdownOver(host) || isIdle(host))
     const isShedding = Object.values(edit.outage.guests).some(
       ({ shed, step }) => shed && (step === 'to-stop' || step === 'stopping'),
     )
     if (!isOver || (own.length === 0 && isShedding)) return
     edit.setStage(index, { finishedAt: edit.now })
     const off = own.filter(({ step }) => step === 'off').map(({ host }) => host)
-    const took = spell(elapsedMs(stage.begunAt, edit.now))
+    const took = durationText(elapsedMs(stage.begunAt, edit.now))
     const result = off.length === 0 ? '' : `: ${list(off)} ${off.length === 1 ? 'is' : 'are'} off`
     edit.report('power-stage-finished', `Stage ${stage.name} finished after ${took}${result}.`)
   })
 }
 
 /** Marks a completed forced shutdown as latched, so that hosts that boot later are not shut down again. */
-function forgetOrders(edit: OutageEdit): void {
+function latchCompletedForcedShutdowns(edit: OutageEditor): void {
   for (const row of Object.values(edit.state.upsUnits)) {
     if (row.fsd !== 'ordered') continue
     const fed = edit.hosts().filter(({ fed: { units }, stage }) => stage >= 0 && units.includes(row.unit))
-    const isDone = fed.every((host) => isSettled(host) || !isOrderedDown(edit.state, host.fed))
+    const isDone = fed.every((host) => isShutdownOver(host) || !isUnderForcedShutdown(edit.state, host.fed))
     if (isDone) edit.draft.put('upsUnits', row.unit, { ...row, fsd: 'latched' })
   }
 }

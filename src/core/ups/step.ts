@@ -1,21 +1,21 @@
 import { NO_ATTEMPT } from '../actions/attempt.ts'
 import { holdsOn } from '../actions/holds.ts'
-import { list, spell } from '../phrase.ts'
+import { durationText, list } from '../phrase.ts'
 import { liveOutage } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
 import type { HostProgress, PowerOutage, UnitRow } from '../state/features/ups.ts'
 import type { Input, State } from '../state/types.ts'
-import type { FedHost, UpsPolicy } from '../state/ups-policy.ts'
+import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
 import { elapsedMs, later } from '../time.ts'
-import { takeAnswer } from './answers.ts'
-import { meterUnits, takenPercentOf } from './battery/load.ts'
+import { handleActionResult } from './answers.ts'
+import { hostLoadPercent, meterUnits } from './battery/load.ts'
 import { drainingUnits } from './battery/runtime.ts'
 import { watchUnits } from './battery/units.ts'
 import { endLeases, renewLeases } from './hosts/leases.ts'
-import { OutageEdit } from './outage-edit.ts'
+import { OutageEditor } from './outage-edit.ts'
 import { missingOf } from './report.ts'
 import { takeOverOutage } from './restart.ts'
-import { comeBack, followMains } from './returning.ts'
+import { followMains, stepRestart } from './returning.ts'
 import { runStages } from './stages.ts'
 
 /**
@@ -24,23 +24,24 @@ import { runStages } from './stages.ts'
  */
 export function stepPower(draft: Draft, input: Input): void {
   const { ups } = draft.state.policy
-  if (ups === undefined) return input.kind === 'configured' || input.kind === 'started' ? abandon(draft) : undefined
+  if (ups === undefined)
+    return input.kind === 'configured' || input.kind === 'started' ? abandonOutage(draft) : undefined
   watchUnits(draft, ups)
   const live = liveOutage(draft.state)
-  const edit = live === undefined ? beginOutage(draft, ups) : new OutageEdit(draft, ups, live)
+  const edit = live === undefined ? beginOutage(draft, ups) : new OutageEditor(draft, ups, live)
   if (edit === undefined) return
   if (input.kind === 'started') takeOverOutage(edit)
-  if (input.kind === 'action-result') takeAnswer(edit, input.action, input.result)
+  if (input.kind === 'action-result') handleActionResult(edit, input.action, input.result)
   meterUnits(edit)
   followMains(edit)
   if (edit.outage.phase === 'on-battery') runStages(edit)
-  else if (edit.outage.phase === 'returning') comeBack(edit)
+  else if (edit.outage.phase === 'returning') stepRestart(edit)
   renewLeases(edit)
   edit.save()
 }
 
 /** Ends the plan because no UPS is configured any more. Hosts that are still off raise their own alerts. */
-function abandon(draft: Draft): void {
+function abandonOutage(draft: Draft): void {
   const live = liveOutage(draft.state)
   if (live === undefined) return
   draft.put('powerOutages', live.id, { ...live, phase: 'over', endedAt: draft.now })
@@ -58,7 +59,7 @@ function abandon(draft: Draft): void {
  * Begins a power failure once a host has been on battery for the debounce time, or at once on a forced shutdown or a
  * low battery.
  */
-function beginOutage(draft: Draft, policy: UpsPolicy): OutageEdit | undefined {
+function beginOutage(draft: Draft, policy: UpsPolicy): OutageEditor | undefined {
   const rows = new Map<string, UnitRow>()
   let isTime = false
   for (const host of policy.hosts) {
@@ -76,8 +77,8 @@ function beginOutage(draft: Draft, policy: UpsPolicy): OutageEdit | undefined {
     }
   }
   if (!isTime) return undefined
-  const edit = new OutageEdit(draft, policy, freshOutage(draft, policy, [...rows.values()]))
-  edit.report('power-outage-begun', begunSentence(edit, [...rows.keys()]))
+  const edit = new OutageEditor(draft, policy, freshOutage(draft, policy, [...rows.values()]))
+  edit.report('power-outage-begun', outageStartMessage(edit, [...rows.keys()]))
   return edit
 }
 
@@ -100,11 +101,16 @@ function freshOutage(draft: Draft, policy: UpsPolicy, rows: readonly UnitRow[]):
   }
 }
 
-export function freshHost(state: State, policy: UpsPolicy, fed: FedHost, since: HostProgress['since']): HostProgress {
+export function freshHost(
+  state: State,
+  policy: UpsPolicy,
+  fed: UpsHostPolicy,
+  since: HostProgress['since'],
+): HostProgress {
   const site = Object.values(state.powerSites).find(({ nodes }) => nodes.some(({ host }) => host === fed.host))
   const node = site?.nodes.find(({ host }) => host === fed.host)?.node
   const cluster = site?.cluster ?? state.policy.hosts.find(({ name }) => name === fed.host)?.cluster
-  const takesPercent = takenPercentOf(state, policy, fed, since)
+  const takesPercent = hostLoadPercent(state, policy, fed, since)
   return {
     host: fed.host,
     cluster: cluster ?? '',
@@ -118,7 +124,7 @@ export function freshHost(state: State, policy: UpsPolicy, fed: FedHost, since: 
   }
 }
 
-function begunSentence(edit: OutageEdit, units: readonly string[]): string {
+function outageStartMessage(edit: OutageEditor, units: readonly string[]): string {
   const { outage, policy, now } = edit
   const stage = outage.stages[0]
   const afterMs = stage?.plan.afterMs
@@ -127,7 +133,7 @@ function begunSentence(edit: OutageEdit, units: readonly string[]): string {
       ? ' No stage is configured: nothing is shut down.'
       : afterMs === undefined
         ? ''
-        : ` ${outage.dryRun ? 'The mode is dry-run: steps are reported, but not carried out.' : `If it lasts, stage ${stage.name} begins in ${spell(Math.max(0, elapsedMs(now, later(outage.startedAt, afterMs))))}.`}`
+        : ` ${outage.dryRun ? 'The mode is dry-run: steps are reported, but not carried out.' : `If it lasts, stage ${stage.name} begins in ${durationText(Math.max(0, elapsedMs(now, later(outage.startedAt, afterMs))))}.`}`
   const on = policy.hosts.filter(({ units: own }) => own.some((unit) => units.includes(unit))).map(({ host }) => host)
   return `Power failure: UPS ${list(units)} ${units.length === 1 ? 'is' : 'are'} powering ${list(on)}.${next}`
 }

@@ -2,27 +2,27 @@ import { describe, expect, test, vi } from 'vitest'
 import { NOON } from '../../../test/faces/clock.ts'
 import { healthyViews } from '../../../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
-import { calm } from '../../../test/faces/situation.ts'
+import { healthySiteState } from '../../../test/faces/situation.ts'
 import type { ClusterViews, HaStatus } from '../../core/cluster/types.ts'
 import { decide } from '../../core/decide.ts'
 import type { ActionResult, AddressedAction, ClusterAction } from '../../core/state/features/cluster-actions.ts'
 import type { State } from '../../core/state/types.ts'
 import { OLD_CEPH_FLAGS } from '../../core/ups/ha/ceph-flags.ts'
 import type { Action } from '../../ports/actions.ts'
-import type { ApiOutcome, ClusterWatch, TaskEnd } from '../../ports/cluster.ts'
-import type { NodeAct, NodeShell, ShellFailure } from '../../ports/node-shell.ts'
-import { type Gate, TERM_OVER } from '../../ports/pair.ts'
+import type { ApiOutcome, ClusterWatch, TaskOutcome } from '../../ports/cluster.ts'
+import type { NodeCommand, NodeShell, ShellFailure } from '../../ports/node-shell.ts'
+import { type LeaderGate, NO_LONGER_LEADER } from '../../ports/pair.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
 import { runnerOn } from '../testing/runner.ts'
 
 const DONE = { ok: true, value: undefined } as const
-const ENDED: ApiOutcome<TaskEnd> = { ok: true, value: { ok: true, exitStatus: 'OK' } as TaskEnd }
+const ENDED: ApiOutcome<TaskOutcome> = { ok: true, value: { ok: true, exitStatus: 'OK' } as TaskOutcome }
 const refused = (code: string) => ({ ok: false, code, sentence: `It says ${code}.` }) as ApiOutcome<never>
 
 /** A fake cluster that responds as the test specifies and updates its views after each action. */
 class Bench extends FakeCluster {
   readonly acts: ClusterAction[] = []
-  answer: (action: ClusterAction) => ApiOutcome<TaskEnd | undefined> = () => DONE
+  answer: (action: ClusterAction) => ApiOutcome<TaskOutcome | undefined> = () => DONE
   /** The views that the next poll returns. */
   next: ClusterViews | undefined
 
@@ -53,7 +53,7 @@ class Shell implements NodeShell {
     throw new Error('nobody looks')
   }
 
-  async act(node: string, act: NodeAct) {
+  async act(node: string, act: NodeCommand) {
     this.acts.push(`${act} ${node}`)
     return this.outcome
   }
@@ -121,7 +121,7 @@ describe('a guest', () => {
   test('stopping a guest fails if its task failed', async () => {
     const { cluster, run } = bench()
     cluster.next = viewsWith({ running: 'qemu/100' })
-    cluster.answer = () => ({ ok: true, value: { ok: false, exitStatus: 'VM is locked' } as TaskEnd })
+    cluster.answer = () => ({ ok: true, value: { ok: false, exitStatus: 'VM is locked' } as TaskOutcome })
     expect(await run(stop)).toEqual({
       outcome: 'failed',
       code: 'not-stopped',
@@ -305,11 +305,11 @@ describe('the gate', () => {
   const START = { do: 'start-guest', guest: 'qemu/100', node: 'pve2' } as const
   const SNAPSHOT = { do: 'remove-snapshot', snapshot: 'a', type: 'qemu', ...VM } as const
   const pause = { order: 'pause', target: 'pve2', by: 'anna', reason: 'a test' } as const
-  const paused = () => decide(calm(), { kind: 'operator', order: pause }, NOON).state
-  const dryRun = (): State => calm({ policy: { ...calm().policy, mode: 'dry-run' } })
+  const paused = () => decide(healthySiteState(), { kind: 'operator', order: pause }, NOON).state
+  const dryRun = (): State => healthySiteState({ policy: { ...healthySiteState().policy, mode: 'dry-run' } })
 
   /** `write` stands in for every call that changes something. */
-  function gated(state: () => State, gate?: Gate) {
+  function gated(state: () => State, gate?: LeaderGate) {
     const write = vi.fn(async () => ENDED)
     const client = {
       cluster: 'home',
@@ -337,7 +337,7 @@ describe('the gate', () => {
     for (const [state, code, writes] of [
       [dryRun, 'dry-run', 0],
       [paused, 'paused', 0],
-      [calm, 'done', 1],
+      [healthySiteState, 'done', 1],
     ] as const) {
       const { perform, write } = gated(state)
       expect(await perform(purpose, work)).toMatchObject({ code })
@@ -357,7 +357,7 @@ describe('the gate', () => {
   })
 
   test('the runner notices a pause that begins while etcd confirms the leadership', async () => {
-    let state = calm()
+    let state = healthySiteState()
     const permit = async () => {
       state = paused()
       return { ok: true } as const
@@ -368,7 +368,10 @@ describe('the gate', () => {
   })
 
   test('the runner on a follower still serves Ansible', async () => {
-    const { perform } = gated(calm, { refusal: () => TERM_OVER.sentence, permit: async () => TERM_OVER })
+    const { perform } = gated(healthySiteState, {
+      refusal: () => NO_LONGER_LEADER.sentence,
+      permit: async () => NO_LONGER_LEADER,
+    })
     expect(await perform('patching', SNAPSHOT)).toMatchObject({ outcome: 'done' })
   })
 

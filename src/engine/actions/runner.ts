@@ -1,21 +1,21 @@
 import { HOLDS, holdsOn } from '../../core/actions/holds.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import type { Hold } from '../../core/codes.ts'
-import { holdingNodes } from '../../core/node-watchdog/holding.ts'
+import { nodesHoldingWatchdog } from '../../core/node-watchdog/holding.ts'
 import { liveRun } from '../../core/queries/live-update.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
 import type { ActionOf, ActionResult, HaRequestedState, PlanAction } from '../../core/state/features/cluster-actions.ts'
 import type { UpdateAction } from '../../core/state/features/updates.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
-import type { Action, Actions, SnapshotWork, VmWork } from '../../ports/actions.ts'
+import type { Action, Actions, SnapshotActionRequest, VmActionRequest } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { ApiOutcome, ClusterWatch, TaskEnd } from '../../ports/cluster.ts'
-import type { NodeAct, ShellFailure } from '../../ports/node-shell.ts'
-import type { Gate } from '../../ports/pair.ts'
+import type { ApiOutcome, ClusterWatch, TaskOutcome } from '../../ports/cluster.ts'
+import type { NodeCommand, ShellFailure } from '../../ports/node-shell.ts'
+import type { LeaderGate } from '../../ports/pair.ts'
 import type { Vm, VmOutcome } from '../../ports/vms.ts'
 import type {
-  ActOutcome,
+  ClusterActionOutcome,
   WritableCluster,
   WritableRestorePoints,
   WritableShell,
@@ -27,7 +27,7 @@ export type ActionRunnerParts = {
   readonly clock: Clock
   readonly state: () => State
   /** Undefined on a standalone instance. */
-  readonly gate?: Gate
+  readonly gate?: LeaderGate
   /** Returns the configured name of a node. */
   readonly hostOf: (cluster: string, node: string) => string | undefined
   readonly watches: () => readonly WritableCluster[]
@@ -39,7 +39,7 @@ export type ActionRunnerParts = {
   readonly closing?: AbortSignal
 }
 
-const LOOK_EVERY_MS = 2_000
+const VERIFY_INTERVAL_MS = 2_000
 
 const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
 
@@ -117,14 +117,14 @@ export class ActionRunner implements Actions {
       case 'hang-vm': {
         if (watch?.vms === undefined) return noApi
         const outcome = await changeVm(watch.vms(signal), work)
-        return outcome.ok ? DONE : failedBy(outcome)
+        return outcome.ok ? DONE : resultOfFailure(outcome)
       }
       case 'take-snapshot':
       case 'roll-back':
       case 'remove-snapshot': {
         if (watch?.restorePoints === undefined) return noApi
         const outcome = await changeSnapshots(watch.restorePoints(work, signal), work)
-        if (!outcome.ok) return failedBy(outcome)
+        if (!outcome.ok) return resultOfFailure(outcome)
         return outcome.value.ok ? DONE : failed('task-failed', `${outcome.value.exitStatus}.`)
       }
     }
@@ -134,12 +134,12 @@ export class ActionRunner implements Actions {
     if (signal.aborted) return TIMED_OUT
     if (work.do === 'stop-guest') return this.#verifyStopped(watch, work.guest, outcome, signal)
     if (work.do === 'start-guest') return verifyStarted(watch, work.guest, outcome)
-    if (!outcome.ok) return failedBy(outcome)
+    if (!outcome.ok) return resultOfFailure(outcome)
     if (work.do === 'migrate-guest' && outcome.value?.ok !== true) return taskFailed('not-migrated', outcome.value)
     return 'way' in work && limitMs !== undefined ? this.#verifyHa(watch, work, signal) : DONE
   }
 
-  async #onNode(cluster: string, node: string, act: NodeAct, signal: AbortSignal): Promise<ActionResult> {
+  async #onNode(cluster: string, node: string, act: NodeCommand, signal: AbortSignal): Promise<ActionResult> {
     const shell = this.#parts.shells?.().find((each) => each.cluster === cluster && each.reaches(node))
     return shell === undefined ? noSsh(node) : resultOfShell(await shell.act(node, act, signal))
   }
@@ -152,7 +152,7 @@ export class ActionRunner implements Actions {
     const sent = action.mac === undefined ? undefined : await this.#parts.wake?.(action.mac)
     const asked = await watch?.act(action, signal)
     if (sent?.ok === true || asked?.ok === true) return DONE
-    if (asked !== undefined) return failedBy(asked)
+    if (asked !== undefined) return resultOfFailure(asked)
     return failed('not-configured', sent?.sentence ?? 'Waking it needs its MAC address or another running node.')
   }
 
@@ -164,32 +164,32 @@ export class ActionRunner implements Actions {
     for (;;) {
       await watch.refresh(['ha'])
       if (signal.aborted) return { outcome: 'unclear', code: 'timeout', sentence: 'HA has not applied the change yet.' }
-      if (hasFollowed(watch, action, this.#parts.clock.now())) return DONE
-      await this.#parts.clock.sleep(LOOK_EVERY_MS, signal)
+      if (hasHaApplied(watch, action, this.#parts.clock.now())) return DONE
+      await this.#parts.clock.sleep(VERIFY_INTERVAL_MS, signal)
     }
   }
 
   async #verifyStopped(
     watch: ClusterWatch,
     guest: string,
-    outcome: ActOutcome,
+    outcome: ClusterActionOutcome,
     signal: AbortSignal,
   ): Promise<ActionResult> {
     for (;;) {
       await watch.refresh(['resources'])
       const running = isRunning(watch, guest)
       if (running === false) return DONE
-      if (!outcome.ok) return failedBy(outcome)
+      if (!outcome.ok) return resultOfFailure(outcome)
       if (outcome.value?.ok !== true) return taskFailed('not-stopped', outcome.value)
       if (running === undefined) return DONE
       // For an HA guest, the task succeeds at once because it only asks HA to stop the guest.
       if (signal.aborted) return { outcome: 'unclear', code: 'timeout', sentence: 'The guest is still running.' }
-      await this.#parts.clock.sleep(LOOK_EVERY_MS, signal)
+      await this.#parts.clock.sleep(VERIFY_INTERVAL_MS, signal)
     }
   }
 }
 
-function changeVm(vms: WritableVms, work: VmWork & Vm): Promise<VmOutcome> {
+function changeVm(vms: WritableVms, work: VmActionRequest & Vm): Promise<VmOutcome> {
   switch (work.do) {
     case 'reset-vm':
       return vms.reset(work)
@@ -202,15 +202,15 @@ function changeVm(vms: WritableVms, work: VmWork & Vm): Promise<VmOutcome> {
   }
 }
 
-function changeSnapshots(points: WritableRestorePoints, work: SnapshotWork): Promise<ApiOutcome<TaskEnd>> {
+function changeSnapshots(points: WritableRestorePoints, work: SnapshotActionRequest): Promise<ApiOutcome<TaskOutcome>> {
   if (work.do === 'take-snapshot') return points.take(work.snapshot, work.description)
   return work.do === 'roll-back' ? points.rollBack(work.snapshot) : points.remove(work.snapshot)
 }
 
-async function verifyStarted(watch: ClusterWatch, guest: string, outcome: ActOutcome): Promise<ActionResult> {
+async function verifyStarted(watch: ClusterWatch, guest: string, outcome: ClusterActionOutcome): Promise<ActionResult> {
   await watch.refresh(['resources'])
   if (isRunning(watch, guest) === true) return DONE
-  if (!outcome.ok) return failedBy(outcome)
+  if (!outcome.ok) return resultOfFailure(outcome)
   return outcome.value?.ok === true ? DONE : taskFailed('not-started', outcome.value)
 }
 
@@ -219,7 +219,7 @@ async function verifyStarted(watch: ClusterWatch, guest: string, outcome: ActOut
  * service is only ignored once the manager has dropped it, one round after the request. Until then, HA restarts a
  * stopped guest.
  */
-function hasFollowed(watch: ClusterWatch, action: ActionOf<'quiet-ha' | 'arm-ha'>, now: At): boolean {
+function hasHaApplied(watch: ClusterWatch, action: ActionOf<'quiet-ha' | 'arm-ha'>, now: At): boolean {
   const views = Object.values(watch.views().views)
   const ha = views.flatMap(({ ha: read }) => (read?.value.quorate === true ? [read] : []))
   const newest = ha.sort((a, b) => b.at.wallMs - a.at.wallMs)[0]?.value
@@ -227,7 +227,7 @@ function hasFollowed(watch: ClusterWatch, action: ActionOf<'quiet-ha' | 'arm-ha'
   const isQuiet = action.do === 'quiet-ha'
   if (action.way === 'disarm') {
     if (!isQuiet) return newest.armed === 'armed' || newest.armed === 'standby'
-    return newest.armed === 'disarmed' && holdingNodes(judgeCluster(watch.views(), now)).length === 0
+    return newest.armed === 'disarmed' && nodesHoldingWatchdog(judgeCluster(watch.views(), now)).length === 0
   }
   const isAs = ({ sid, request }: HaRequestedState): boolean => {
     const service = newest.services.find((each) => each.sid === sid)
@@ -261,11 +261,11 @@ function noSsh(node: string): ActionResult {
 }
 
 /** Converts a failure to an action result. A request without a response may have arrived, so its outcome is unclear. */
-function failedBy(outcome: CodedFailure): ActionResult {
+function resultOfFailure(outcome: CodedFailure): ActionResult {
   const isLost = outcome.code === 'timeout' || outcome.code === 'unreachable' || outcome.code === 'aborted'
   return { outcome: isLost ? 'unclear' : 'failed', code: outcome.code, sentence: outcome.sentence }
 }
 
-function taskFailed(code: string, end: TaskEnd | undefined): ActionResult {
+function taskFailed(code: string, end: TaskOutcome | undefined): ActionResult {
   return failed(code, `The task ended with: ${end?.exitStatus ?? 'unknown status'}.`)
 }

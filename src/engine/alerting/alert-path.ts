@@ -1,34 +1,34 @@
-import type { AlertUpdate, Delivery, Incident, Incoming, Silence } from '../../core/alert-catalog/types.ts'
-import type { AlertStore, ChannelQueue, DeliveryQuery, IncidentQuery, MaxAhead } from '../../ports/alert-store.ts'
+import type { AlertUpdate, Delivery, InboxItem, Incident, Silence } from '../../core/alert-catalog/types.ts'
+import type { AlertStore, ChannelQueue, DeliveryQuery, DueTimeLimits, IncidentQuery } from '../../ports/alert-store.ts'
 import {
   type AlertAnswer,
   type Alerting,
   type AlertingStatus,
   type ChannelStatus,
+  type ChannelTestResult,
   type DrillReport,
-  GONE,
   type HeartbeatIn,
   type IncidentDetail,
-  type LegResult,
+  REMOVED_CHANNEL_TYPE,
   type SilenceRequest,
 } from '../../ports/alerting.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
 import type { KeyState } from '../../ports/relay-peer.ts'
-import { FirstChannel, GoneChannels } from './delivery/dead-letters.ts'
+import { FirstChannelBackfill, RemovedChannels } from './delivery/dead-letters.ts'
 import { DirectDelivery } from './delivery/direct.ts'
 import { Relay } from './delivery/relay.ts'
 import { Workers } from './delivery/workers.ts'
 import { Dispatcher } from './dispatcher.ts'
-import { Sweep } from './intake/incidents.ts'
+import { MutingSweep } from './intake/incidents.ts'
 import { Muting } from './intake/muting.ts'
-import { type Effects, Inflow, Ledger, STORE_RETRY_MS, type Work } from './ledger.ts'
-import { acknowledge, endSilence, replay, silence, written } from './orders.ts'
-import { type AlertPathParts, type Reconfigured, type Setup, setupOf } from './parts.ts'
+import { type AlertTransaction, type Effects, STORE_RETRY_MS, StormDetector, TransactionRunner } from './ledger.ts'
+import { acknowledge, answerOrStoreFailure, endSilence, replay, silence } from './orders.ts'
+import { type AlertingSetup, type AlertPathParts, type ReloadableAlertParts, setupOf } from './parts.ts'
 import { Observer, Uplink } from './proof/channel-health.ts'
 import { Canaries, Drills } from './proof/drills.ts'
 
 /** The maximum number of alerts per inbox row. A row is always processed as a whole. */
-const MAX_A_ROW = 50
+const MAX_ALERTS_PER_ROW = 50
 const MAX_SHOWN_LINES = 500
 const MAX_SHOWN_DELIVERIES = 200
 const MAX_RELAY_KEYS = 2_000
@@ -40,25 +40,25 @@ const MAX_RELAY_KEYS = 2_000
  */
 export class AlertPath implements Alerting {
   #parts: AlertPathParts
-  #setup: Setup
+  #setup: AlertingSetup
   readonly #muting = new Muting()
   readonly #closing = new AbortController()
   readonly #hooks = new HookCounts()
   readonly #uplink = new Uplink()
-  readonly #sweep = new Sweep()
-  readonly #gone = new GoneChannels()
-  readonly #firstChannel = new FirstChannel()
+  readonly #sweep = new MutingSweep()
+  readonly #removedChannels = new RemovedChannels()
+  readonly #firstChannel = new FirstChannelBackfill()
   readonly #observer: Observer
-  readonly #ledger: Ledger
+  readonly #ledger: TransactionRunner
   readonly #relay: Relay
   readonly #direct: DirectDelivery
   readonly #canaries: Canaries
   readonly #drills: Drills
   readonly #workers: Workers
   readonly #dispatcher: Dispatcher
-  readonly #inflow = new Inflow()
+  readonly #inflow = new StormDetector()
   #running: Promise<void> = Promise.resolve()
-  #begun = false
+  #started = false
 
   constructor(parts: AlertPathParts) {
     this.#parts = parts
@@ -67,7 +67,7 @@ export class AlertPath implements Alerting {
     const setup = () => this.#setup
     this.#observer = new Observer(clock, (observation) => this.#parts.onObserved(observation))
     const observe = this.#observer.observe
-    this.#ledger = new Ledger({
+    this.#ledger = new TransactionRunner({
       clock,
       store,
       muting: this.#muting,
@@ -111,7 +111,7 @@ export class AlertPath implements Alerting {
         const observation = this.#uplink.note(channel, outcome, clock.now().monoMs)
         if (observation !== undefined) observe(observation)
       },
-      gone: this.#gone,
+      gone: this.#removedChannels,
       onGone: () => this.#dispatcher.wake(),
     })
     this.#dispatcher = new Dispatcher({
@@ -119,7 +119,7 @@ export class AlertPath implements Alerting {
       ledger,
       relay: this.#relay,
       sweep: this.#sweep,
-      gone: this.#gone,
+      gone: this.#removedChannels,
       firstChannel: this.#firstChannel,
       observe,
       log,
@@ -144,7 +144,7 @@ export class AlertPath implements Alerting {
    * Applies a new configuration without losing messages. Messages queued for a removed channel move to the next
    * escalation step.
    */
-  reconfigure(changed: Reconfigured): void {
+  reconfigure(changed: ReloadableAlertParts): void {
     this.#parts = { ...this.#parts, ...changed }
     this.#setup = setupOf(this.#parts)
     this.#muting.forget()
@@ -152,7 +152,7 @@ export class AlertPath implements Alerting {
     this.#uplink.forget(this.#setup.isThere)
     // Nothing is sent before startup has finished, because the deliveries of the previous process have not been
     // recovered yet.
-    if (this.#begun) this.#workers.use(this.#setup, new Map())
+    if (this.#started) this.#workers.use(this.#setup, new Map())
     this.#drills.use(this.#parts.drill)
     this.#sweep.ask('firing')
     this.#firstChannel.look()
@@ -171,18 +171,19 @@ export class AlertPath implements Alerting {
   }
 
   /** Sends the watchdog's own alerts from memory, on a best-effort basis, when they could not be stored. */
-  notifyDirectly(incoming: readonly Incoming[]): void {
+  notifyDirectly(incoming: readonly InboxItem[]): void {
     this.#direct.report(incoming)
   }
 
-  async accept(incoming: readonly Incoming[]): Promise<CommitOutcome> {
+  async accept(incoming: readonly InboxItem[]): Promise<CommitOutcome> {
     const { store, heartbeatsIn } = this.#parts
     const nowMs = this.#ledger.nowMs()
     this.#inflow.note(this.#parts.clock.now().monoMs)
     // Alerts that serve as heartbeats are handled at once. Only the others are stored.
     const rest = incoming.filter((each) => each.kind === 'note' || heartbeatsIn?.takesAlert(each, nowMs) !== true)
     const rows: Promise<CommitOutcome>[] = []
-    for (let at = 0; at < rest.length; at += MAX_A_ROW) rows.push(store.accept(rest.slice(at, at + MAX_A_ROW), nowMs))
+    for (let at = 0; at < rest.length; at += MAX_ALERTS_PER_ROW)
+      rows.push(store.accept(rest.slice(at, at + MAX_ALERTS_PER_ROW), nowMs))
     const outcomes = await Promise.all(rows)
     this.#dispatcher.wake()
     return outcomes.find(({ ok }) => !ok) ?? { ok: true }
@@ -228,7 +229,7 @@ export class AlertPath implements Alerting {
   }
 
   acknowledge(id: number, by: string, comment: string): AlertAnswer {
-    return written(this.#ledger.run((work) => acknowledge(work, id, by, comment)))
+    return answerOrStoreFailure(this.#ledger.run((work) => acknowledge(work, id, by, comment)))
   }
 
   silences(): readonly Silence[] {
@@ -239,11 +240,11 @@ export class AlertPath implements Alerting {
   }
 
   silence(request: SilenceRequest): AlertAnswer & { readonly id?: number } {
-    return written(this.#ledger.run((work) => silence(work, request)))
+    return answerOrStoreFailure(this.#ledger.run((work) => silence(work, request)))
   }
 
   endSilence(id: number, by: string): AlertAnswer {
-    return written(this.#ledger.run((work) => endSilence(work, id, by)))
+    return answerOrStoreFailure(this.#ledger.run((work) => endSilence(work, id, by)))
   }
 
   replay(which: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertAnswer {
@@ -254,7 +255,7 @@ export class AlertPath implements Alerting {
     )
   }
 
-  test(channel: string | undefined): Promise<readonly LegResult[]> {
+  test(channel: string | undefined): Promise<readonly ChannelTestResult[]> {
     return this.#drills.test(channel)
   }
 
@@ -277,13 +278,13 @@ export class AlertPath implements Alerting {
   async #run(): Promise<void> {
     const { clock } = this.#parts
     for (;;) {
-      const kept = takeUpState(this.#ledger, this.#parts.store, this.#gone)
+      const kept = recoverState(this.#ledger, this.#parts.store, this.#removedChannels)
       if (kept !== undefined) {
-        this.#begun = true
-        this.#dispatcher.takeWhatCameIn()
+        this.#started = true
+        this.#dispatcher.drainInbox()
         this.#workers.use(this.#setup, kept.channels)
         this.#drills.start(kept.drill)
-        this.#reportWhatIsOver()
+        this.#resolveStaleChannelAlerts()
         break
       }
       await clock.sleep(STORE_RETRY_MS, this.#closing.signal)
@@ -296,7 +297,7 @@ export class AlertPath implements Alerting {
    * Resolves stale channel alerts at startup, because the previous process may have ended before it reported the
    * recovery.
    */
-  #reportWhatIsOver(): void {
+  #resolveStaleChannelAlerts(): void {
     const dead = new Set(this.#parts.store.queues().flatMap((queue) => (queue.dead > 0 ? [queue.channel] : [])))
     for (const { name: channel } of this.#setup.policy.channels) {
       if (this.#workers.get(channel)?.health.told !== true) {
@@ -329,19 +330,19 @@ export class AlertPath implements Alerting {
   }
 }
 
-export type KeptState = { readonly channels: ReadonlyMap<string, unknown>; readonly drill: unknown }
+export type RecoveredState = { readonly channels: ReadonlyMap<string, unknown>; readonly drill: unknown }
 
-const QUIET_MS = 90_000_000
+const MAX_QUIET_HOURS_MS = 90_000_000
 
 /**
  * Recovers the state of the previous process: it requeues interrupted deliveries and clamps implausible due times.
  * Returns undefined if the store is not writable yet.
  */
-function takeUpState(ledger: Ledger, store: AlertStore, gone: GoneChannels): KeptState | undefined {
+function recoverState(ledger: TransactionRunner, store: AlertStore, gone: RemovedChannels): RecoveredState | undefined {
   const done = ledger.run((work) => {
     const { rows, nowMs } = work
     rows.requeueSending(nowMs)
-    rows.clampDue(nowMs, maxAhead(work))
+    rows.clampDue(nowMs, dueTimeLimits(work))
     return { channels: new Map(rows.kept('channel')), drill: rows.kept('drill')[0]?.[1], setup: work.setup }
   })
   if (!done.ok) return undefined
@@ -355,19 +356,23 @@ function takeUpState(ledger: Ledger, store: AlertStore, gone: GoneChannels): Kep
  * was set back while the daemon was down would delay them. A backoff that a service requested is stored with the
  * channel instead.
  */
-function maxAhead({ setup }: Work): MaxAhead {
+function dueTimeLimits({ setup }: AlertTransaction): DueTimeLimits {
   const { policy, relayWaitMs } = setup
   return {
     deliveryMs: 0,
     heldMs: Math.max(policy.groupWaitMs, relayWaitMs),
-    quietMs: QUIET_MS + relayWaitMs,
+    quietMs: MAX_QUIET_HOURS_MS + relayWaitMs,
     stepMs: Math.max(0, ...policy.receivers.map(({ escalateAfterMs }) => escalateAfterMs)),
-    reminderMs: Math.max(QUIET_MS, 2 * policy.remindEveryMs),
+    reminderMs: Math.max(MAX_QUIET_HOURS_MS, 2 * policy.remindEveryMs),
   }
 }
 
 /** Returns the status of every configured channel, and of removed channels that still have messages. */
-function channelStatuses(setup: Setup, workers: Workers, queues: readonly ChannelQueue[]): AlertingStatus['channels'] {
+function channelStatuses(
+  setup: AlertingSetup,
+  workers: Workers,
+  queues: readonly ChannelQueue[],
+): AlertingStatus['channels'] {
   const queueOf = new Map(queues.map((queue) => [queue.channel, queue]))
   const names = [...new Set([...setup.policy.channels.map(({ name }) => name), ...queueOf.keys()])]
   return names.flatMap((channel): ChannelStatus[] => {
@@ -378,7 +383,7 @@ function channelStatuses(setup: Setup, workers: Workers, queues: readonly Channe
     return [
       {
         ...queue,
-        type: policy?.type ?? GONE,
+        type: policy?.type ?? REMOVED_CHANNEL_TYPE,
         local: policy?.local ?? false,
         lastDeliveredMs: worker?.health.lastDeliveredMs,
         failingSinceMs: worker?.health.failingSinceMs,

@@ -1,25 +1,25 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Clock } from '../../ports/clock.ts'
-import type { FirstChannel, GoneChannels } from './delivery/dead-letters.ts'
+import type { FirstChannelBackfill, RemovedChannels } from './delivery/dead-letters.ts'
 import { expire } from './delivery/dead-letters.ts'
 import type { Relay } from './delivery/relay.ts'
-import { type Flushed, flushDue } from './grouping/groups.ts'
-import { takeSteps } from './grouping/notifications.ts'
-import { InboxSlice } from './intake/inbox.ts'
-import type { Sweep } from './intake/incidents.ts'
+import { type FlushResult, flushDue } from './grouping/groups.ts'
+import { escalateDue } from './grouping/notifications.ts'
+import { InboxProcessor } from './intake/inbox.ts'
+import type { MutingSweep } from './intake/incidents.ts'
 import { remind } from './intake/incidents.ts'
-import type { Work } from './ledger.ts'
-import { type Ledger, STORE_RETRY_MS } from './ledger.ts'
+import type { AlertTransaction } from './ledger.ts'
+import { STORE_RETRY_MS, type TransactionRunner } from './ledger.ts'
 import type { AlertObservation, LogLevel } from './parts.ts'
 import { Sleeper } from './sleeper.ts'
 
 export type DispatcherParts = {
   readonly clock: Clock
-  readonly ledger: Ledger
+  readonly ledger: TransactionRunner
   readonly relay: Relay
-  readonly sweep: Sweep
-  readonly gone: GoneChannels
-  readonly firstChannel: FirstChannel
+  readonly sweep: MutingSweep
+  readonly gone: RemovedChannels
+  readonly firstChannel: FirstChannelBackfill
   readonly observe: (observation: AlertObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
 }
@@ -32,9 +32,9 @@ const MIN_SLEEP_MS = 250
 /** The longest sleep, which bounds the time until a clock change is noticed. */
 const MAX_SLEEP_MS = 3_600_000
 
-type Turn = 'more' | 'done' | 'unwritable'
+type TurnResult = 'more' | 'done' | 'unwritable'
 /** One part of a turn. It returns true if it has more work. */
-type Slice = (work: Work) => boolean
+type DispatchStep = (work: AlertTransaction) => boolean
 
 /**
  * Moves alerts from the inbox to the channel queues. It works in turns of a few milliseconds and yields to the event
@@ -43,20 +43,20 @@ type Slice = (work: Work) => boolean
 export class Dispatcher {
   readonly #parts: DispatcherParts
   readonly #sleeper: Sleeper
-  readonly #inbox: InboxSlice
-  readonly #slices: readonly (readonly [string, Slice])[]
+  readonly #inbox: InboxProcessor
+  readonly #slices: readonly (readonly [string, DispatchStep])[]
   readonly #internalErrors = new Set<string>()
   #closed = false
 
   constructor(parts: DispatcherParts) {
     this.#parts = parts
     this.#sleeper = new Sleeper(parts.clock)
-    this.#inbox = new InboxSlice(parts.clock)
+    this.#inbox = new InboxProcessor(parts.clock)
     this.#slices = [
       ['silences', (work) => parts.sweep.readSilences(work)],
       ['inbox', (work) => this.#inbox.take(work)],
       ['flush', (work) => this.#flush(work)],
-      ['next-steps', takeSteps],
+      ['next-steps', escalateDue],
       ['expiries', expire],
       ['reminders', remind],
       ['muted', (work) => parts.sweep.look(work)],
@@ -78,9 +78,9 @@ export class Dispatcher {
    * Drains the inbox before the channels start, because the latest alerts may resolve those that are about to be sent.
    * The work is bounded, so that a full inbox cannot delay delivery.
    */
-  takeWhatCameIn(): void {
+  drainInbox(): void {
     for (let turn = 0; turn < MAX_FIRST_TURNS; turn += 1) {
-      if (this.#alone('inbox', (work) => this.#inbox.take(work)) !== 'more') return
+      if (this.#runSeparately('inbox', (work) => this.#inbox.take(work)) !== 'more') return
     }
   }
 
@@ -95,19 +95,19 @@ export class Dispatcher {
   }
 
   /** Runs all parts in one transaction. If one throws, each is rerun separately so that the others make progress. */
-  async #turn(): Promise<Turn> {
+  async #turn(): Promise<TurnResult> {
     const { ledger } = this.#parts
     try {
-      const done = await ledger.together((work) => this.#slices.map(([, slice]) => slice(work)))
+      const done = await ledger.runBatched((work) => this.#slices.map(([, slice]) => slice(work)))
       if (!done.ok) return 'unwritable'
       return done.value.includes(true) ? 'more' : 'done'
     } catch {
-      const turns = this.#slices.map(([name, slice]) => this.#alone(name, slice))
+      const turns = this.#slices.map(([name, slice]) => this.#runSeparately(name, slice))
       return turns.find((turn) => turn === 'unwritable') ?? (turns.includes('more') ? 'more' : 'done')
     }
   }
 
-  #alone(name: string, slice: Slice): Turn {
+  #runSeparately(name: string, slice: DispatchStep): TurnResult {
     try {
       const done = this.#parts.ledger.run(slice)
       if (!done.ok) return 'unwritable'
@@ -119,9 +119,9 @@ export class Dispatcher {
     }
   }
 
-  #flush(work: Work): boolean {
+  #flush(work: AlertTransaction): boolean {
     const { relay } = this.#parts
-    const { ask, more }: Flushed = flushDue(work, relay)
+    const { ask, more }: FlushResult = flushDue(work, relay)
     if (ask.length > 0) work.after(() => void relay.ask(ask).then(() => this.wake()))
     return more
   }

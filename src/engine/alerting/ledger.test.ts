@@ -2,7 +2,7 @@ import { describe, expect, it, test } from 'vitest'
 import { AlertBench, BenchClock } from '../testing/alert-bench.ts'
 import { refusedWith } from '../testing/alert-channel.ts'
 import { alertUpdate, HOUR, MINUTE } from '../testing/alert-samples.ts'
-import { Inflow } from './ledger.ts'
+import { StormDetector } from './ledger.ts'
 
 describe('a wall clock jump', () => {
   test.each([-24 * HOUR, 24 * HOUR, 50 * 365 * 24 * HOUR])(
@@ -49,7 +49,7 @@ describe('a wall clock jump', () => {
 
 describe('storm detection', () => {
   it('a burst of payloads counts as a storm until shortly after it ends', () => {
-    const inflow = new Inflow()
+    const inflow = new StormDetector()
     for (let count = 0; count < 19; count += 1) inflow.note(1_000 + count)
     expect(inflow.isStorm(1_050)).toBe(false)
     inflow.note(1_060)
@@ -59,7 +59,7 @@ describe('storm detection', () => {
   })
 
   it('payloads that arrive one at a time do not count as a storm', () => {
-    const inflow = new Inflow()
+    const inflow = new StormDetector()
     for (let ms = 0; ms < 10_000; ms += 10) {
       inflow.note(ms)
       expect(inflow.isStorm(ms)).toBe(false)

@@ -1,21 +1,21 @@
 import { setImmediate } from 'node:timers'
 import type { AlertUpdate, Delivery } from '../../core/alert-catalog/types.ts'
-import type { Line } from '../../core/alerts/incidents/incident.ts'
-import { spell } from '../../core/phrase.ts'
+import type { TimelineLine } from '../../core/alerts/incidents/incident.ts'
+import { durationText } from '../../core/phrase.ts'
 import type { At } from '../../core/time.ts'
-import type { AlertRows, AlertStore, DeliveryQuery, Transacted } from '../../ports/alert-store.ts'
+import type { AlertRows, AlertStore, DeliveryQuery, TransactionResult } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Muting } from './intake/muting.ts'
-import type { AlertObservation, LogLevel, Setup } from './parts.ts'
+import type { AlertingSetup, AlertObservation, LogLevel } from './parts.ts'
 
 /**
  * The context of one transaction of the alert path: its rows, its configuration, and the effects to run after the
  * commit.
  */
-export type Work = {
+export type AlertTransaction = {
   readonly rows: AlertRows
   readonly nowMs: number
-  readonly setup: Setup
+  readonly setup: AlertingSetup
   readonly muting: Muting
   readonly listDeliveries: (query: DeliveryQuery) => readonly Delivery[]
   readonly effects: Effects
@@ -36,12 +36,12 @@ export type Effects = {
   readonly canaryReturned: (update: AlertUpdate) => void
 }
 
-export type LedgerParts = {
+export type TransactionRunnerParts = {
   readonly clock: Clock
   readonly store: AlertStore
   readonly muting: Muting
-  readonly inflow: Inflow
-  readonly setup: () => Setup
+  readonly inflow: StormDetector
+  readonly setup: () => AlertingSetup
   readonly effects: Effects
   readonly log: (level: LogLevel, sentence: string) => void
 }
@@ -53,47 +53,51 @@ export const STORE_RETRY_MS = 5_000
  * During an alert storm, processing pauses for this multiple of its last turn's duration, so that ingestion has
  * priority.
  */
-const GIVE_WAY = 9
+const STORM_PAUSE_FACTOR = 9
 /** The longest such pause, because accepted alerts must still be sent promptly. */
-const MAX_WAY_MS = 250
+const MAX_STORM_PAUSE_MS = 250
 
-type Task<T> = (work: Work) => T
-type Waiting = { readonly run: () => void; readonly task: Task<void>; readonly end: (done: Transacted<void>) => void }
+type Task<T> = (work: AlertTransaction) => T
+type PendingTask = {
+  readonly run: () => void
+  readonly task: Task<void>
+  readonly end: (done: TransactionResult<void>) => void
+}
 
 /**
  * Runs every transaction of the alert path. It checks for wall clock jumps before each one and runs the effects after
  * the commit. If a task throws, the transaction is rolled back and the error is rethrown.
  */
-export class Ledger {
-  readonly #parts: LedgerParts
-  readonly #wall: WallWatch
+export class TransactionRunner {
+  readonly #parts: TransactionRunnerParts
+  readonly #wall: ClockJumpDetector
   #writable = true
-  #waiting: Waiting[] = []
+  #waiting: PendingTask[] = []
   /** The monotonic time until which ingestion has priority. */
-  #wayUntilMs = Number.NEGATIVE_INFINITY
+  #pausedUntilMs = Number.NEGATIVE_INFINITY
 
-  constructor(parts: LedgerParts) {
+  constructor(parts: TransactionRunnerParts) {
     this.#parts = parts
-    this.#wall = new WallWatch(parts.clock.now())
+    this.#wall = new ClockJumpDetector(parts.clock.now())
   }
 
   nowMs(): number {
     return this.#parts.clock.now().wallMs
   }
 
-  run<T>(task: Task<T>): Transacted<T> {
+  run<T>(task: Task<T>): TransactionResult<T> {
     const { store, muting, setup, effects } = this.#parts
     const moved = this.#followClock()
     if (!moved.ok) return moved
     const nowMs = this.nowMs()
     const afterCommit: (() => void)[] = []
-    let done: Transacted<T> | undefined
+    let done: TransactionResult<T> | undefined
     muting.begin()
     try {
       done = store.transact((rows) => {
         if (!muting.isFresh) muting.reload(rows, setup().routing, nowMs)
-        const listDeliveries: Work['listDeliveries'] = (query) => store.listDeliveries(query)
-        const after: Work['after'] = (effect) => afterCommit.push(effect)
+        const listDeliveries: AlertTransaction['listDeliveries'] = (query) => store.listDeliveries(query)
+        const after: AlertTransaction['after'] = (effect) => afterCommit.push(effect)
         return task({ rows, nowMs, setup: setup(), muting, listDeliveries, effects, after })
       })
     } finally {
@@ -109,13 +113,13 @@ export class Ledger {
    * disk sync. A task may run twice if another task in its transaction fails. During an alert storm the transactions
    * are spaced out, because accepted alerts are safely stored and senders must not wait for their processing.
    */
-  together<T>(task: Task<T>): Promise<Transacted<T>> {
+  runBatched<T>(task: Task<T>): Promise<TransactionResult<T>> {
     return new Promise((resolve, reject) => {
       let value: T
       const run: Task<void> = (work) => {
         value = task(work)
       }
-      const end = (done: Transacted<void>) => resolve(done.ok ? { ok: true, value } : done)
+      const end = (done: TransactionResult<void>) => resolve(done.ok ? { ok: true, value } : done)
       const alone = () => {
         try {
           end(this.run(run))
@@ -131,7 +135,7 @@ export class Ledger {
   #schedule(): void {
     const { clock, inflow } = this.#parts
     const { monoMs } = clock.now()
-    const waitMs = inflow.isStorm(monoMs) ? this.#wayUntilMs - monoMs : 0
+    const waitMs = inflow.isStorm(monoMs) ? this.#pausedUntilMs - monoMs : 0
     if (waitMs > 0) void clock.sleep(waitMs).then(() => this.#runTogether())
     else setImmediate(() => this.#runTogether())
   }
@@ -142,12 +146,12 @@ export class Ledger {
     const begunMs = this.#parts.clock.now().monoMs
     this.#runAll(waiting)
     const { monoMs } = this.#parts.clock.now()
-    const wayMs = Math.min(MAX_WAY_MS * this.#parts.clock.pace, GIVE_WAY * (monoMs - begunMs))
-    this.#wayUntilMs = monoMs + wayMs
+    const wayMs = Math.min(MAX_STORM_PAUSE_MS * this.#parts.clock.pace, STORM_PAUSE_FACTOR * (monoMs - begunMs))
+    this.#pausedUntilMs = monoMs + wayMs
   }
 
-  #runAll(waiting: readonly Waiting[]): void {
-    let done: Transacted<void>
+  #runAll(waiting: readonly PendingTask[]): void {
+    let done: TransactionResult<void>
     try {
       done = this.run((work) => {
         for (const { task } of waiting) task(work)
@@ -161,7 +165,7 @@ export class Ledger {
   }
 
   /** Shifts the stored timestamps after a wall clock jump, before any decision uses the new time. */
-  #followClock(): Transacted<void> {
+  #followClock(): TransactionResult<void> {
     const jump = this.#wall.jump(this.#parts.clock.now())
     if (jump === undefined) return { ok: true, value: undefined }
     const done = this.#parts.store.transact((rows) => rows.shiftTimes(jump.sinceMs, jump.byMs))
@@ -170,12 +174,12 @@ export class Ledger {
     this.#wall.settle(jump)
     this.#parts.log(
       'warn',
-      `The system clock jumped ${jump.byMs < 0 ? 'back' : 'forward'} by ${spell(Math.abs(jump.byMs))}. Pending alerts were rescheduled.`,
+      `The system clock jumped ${jump.byMs < 0 ? 'back' : 'forward'} by ${durationText(Math.abs(jump.byMs))}. Pending alerts were rescheduled.`,
     )
     return done
   }
 
-  #note(done: Transacted<unknown>): void {
+  #note(done: TransactionResult<unknown>): void {
     if (done.ok === this.#writable) return
     this.#writable = done.ok
     if (done.ok) this.#parts.log('info', 'Alerts can be stored again.')
@@ -187,7 +191,7 @@ export class Ledger {
 const JUMP_MS = 60_000
 
 /** Detects wall clock jumps by comparing the wall clock with the monotonic clock. */
-class WallWatch {
+class ClockJumpDetector {
   #offsetMs: number
   /** The start time of this process, according to the current wall clock. */
   #startMs: number
@@ -221,7 +225,7 @@ const STORM = 20
  * Detects alert storms, during which ingestion takes priority over processing. Accepted alerts are safely stored, and
  * senders must not wait for their processing.
  */
-export class Inflow {
+export class StormDetector {
   #windowMs = Number.NEGATIVE_INFINITY
   #now = 0
   #before = 0
@@ -247,10 +251,10 @@ export class Inflow {
 }
 
 /** Appends entries to the timelines of incidents. */
-export function addLines(
-  work: Work,
+export function addTimelineEntries(
+  work: AlertTransaction,
   incidents: number | readonly number[],
-  lines: readonly Line[],
+  lines: readonly TimelineLine[],
   atMs = work.nowMs,
 ): void {
   const ids = typeof incidents === 'number' ? [incidents] : incidents

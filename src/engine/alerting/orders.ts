@@ -1,22 +1,22 @@
 import type { Delivery } from '../../core/alert-catalog/types.ts'
 import { incidentsOf } from '../../core/alerts/delivery/events.ts'
-import { withoutParts } from '../../core/alerts/delivery/outcome.ts'
+import { withoutProgress } from '../../core/alerts/delivery/outcome.ts'
 import { acknowledged, summaryOf } from '../../core/alerts/incidents/incident.ts'
 import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
-import type { AlertStore, Transacted } from '../../ports/alert-store.ts'
+import type { AlertStore, TransactionResult } from '../../ports/alert-store.ts'
 import type { AlertAnswer, SilenceRequest } from '../../ports/alerting.ts'
 import { reviewNotificationsOf } from './grouping/notifications.ts'
 import { writeStep } from './intake/incidents.ts'
-import { addLines, type Ledger, type Work } from './ledger.ts'
-import type { AlertObservation, Setup } from './parts.ts'
+import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from './ledger.ts'
+import type { AlertingSetup, AlertObservation } from './parts.ts'
 
 // This file implements the operator commands of the alert path: acknowledge, silence and replay. Each responds after
 // the commit.
 
 /** Acknowledges an alert, which stops any escalation that waits for an acknowledgement. */
-export function acknowledge(work: Work, id: number, by: string, comment: string): AlertAnswer {
+export function acknowledge(work: AlertTransaction, id: number, by: string, comment: string): AlertAnswer {
   const [incident] = work.rows.incidents([id])
   if (incident === undefined) return failure('unknown-alert', `There is no alert ${id}.`)
   const what = summaryOf(incident)
@@ -35,7 +35,7 @@ const MAX_MATCHERS = 50
 type Silenced = AlertAnswer & { readonly id?: number }
 
 /** Creates a silence. Matching alerts are still recorded, but no notifications are sent. */
-export function silence(work: Work, { matchers, forMs, by, comment }: SilenceRequest): Silenced {
+export function silence(work: AlertTransaction, { matchers, forMs, by, comment }: SilenceRequest): Silenced {
   if (matchers.length === 0) return failure('invalid-matcher', 'A silence without a matcher would silence everything.')
   if (matchers.length > MAX_MATCHERS)
     return failure('invalid-matcher', `A silence takes at most ${MAX_MATCHERS} matchers, not ${matchers.length}.`)
@@ -44,17 +44,20 @@ export function silence(work: Work, { matchers, forMs, by, comment }: SilenceReq
     if (!parsed.ok) return failure('invalid-matcher', parsed.sentence)
   }
   if (!(forMs > 0 && forMs <= MAX_SILENCE_MS)) {
-    return failure('invalid-time', `A silence must last more than 0 s and at most ${spell(MAX_SILENCE_MS)}.`)
+    return failure('invalid-time', `A silence must last more than 0 s and at most ${durationText(MAX_SILENCE_MS)}.`)
   }
   const { rows, nowMs, effects } = work
   const { id } = rows.insertSilence({ matchers, startsMs: nowMs, endsMs: nowMs + Math.round(forMs), by, comment })
   work.after(() => effects.lookAgain('firing'))
   const what = matchers.join(' and ')
-  return { ...answer('silenced', `Alerts that match ${what} are silenced for ${spell(forMs)} (silence ${id}).`), id }
+  return {
+    ...answer('silenced', `Alerts that match ${what} are silenced for ${durationText(forMs)} (silence ${id}).`),
+    id,
+  }
 }
 
 /** Ends a silence. The alerts that it muted are sent if they are still firing. */
-export function endSilence(work: Work, id: number, by: string): AlertAnswer {
+export function endSilence(work: AlertTransaction, id: number, by: string): AlertAnswer {
   const { rows, nowMs, effects } = work
   const found = rows.silences(nowMs).find((each) => each.id === id && each.endsMs > nowMs)
   if (found === undefined) return failure('unknown-silence', `There is no silence ${id}, or it has expired.`)
@@ -68,8 +71,8 @@ const REPLAY_PAGE = 200
 
 type ReplayParts = {
   readonly store: AlertStore
-  readonly ledger: Ledger
-  readonly setup: Setup
+  readonly ledger: TransactionRunner
+  readonly setup: AlertingSetup
   readonly observe: (observation: AlertObservation) => void
 }
 
@@ -86,7 +89,7 @@ export function replay(
   }
   const replayed = ids === undefined ? replayAll(parts, channel, by) : replaySome(parts, ids, channel, by)
   if (typeof replayed !== 'number') return replayed
-  reportGone(parts)
+  reportClearedDeadLetters(parts)
   if (replayed === 0) return failure('nothing-to-replay', 'There is no matching dead letter on a configured channel.')
   const rest = replayed < MAX_REPLAYED ? '' : ' That is the limit for one replay: run it again for the rest.'
   return answer('replayed', `${replayed} dead ${replayed === 1 ? 'letter is' : 'letters are'} being sent again.${rest}`)
@@ -106,7 +109,7 @@ function replaySome(
       by,
     )
   })
-  return done.ok ? done.value : written(done)
+  return done.ok ? done.value : answerOrStoreFailure(done)
 }
 
 function replayAll(parts: ReplayParts, channel: string | undefined, by: string): number | AlertAnswer {
@@ -121,7 +124,7 @@ function replayAll(parts: ReplayParts, channel: string | undefined, by: string):
       beforeId,
     })
     const done = ledger.run((work) => replayLetters(work, letters, by))
-    if (!done.ok) return written(done)
+    if (!done.ok) return answerOrStoreFailure(done)
     replayed += done.value
     beforeId = letters.at(-1)?.id
     if (letters.length < REPLAY_PAGE) break
@@ -129,7 +132,7 @@ function replayAll(parts: ReplayParts, channel: string | undefined, by: string):
   return replayed
 }
 
-function reportGone(parts: ReplayParts): void {
+function reportClearedDeadLetters(parts: ReplayParts): void {
   for (const { channel, dead } of parts.store.queues()) {
     if (dead > 0) continue
     const sentence = `${channel} has no dead letters left.`
@@ -138,7 +141,7 @@ function reportGone(parts: ReplayParts): void {
 }
 
 /** Requeues dead letters, to be sent in full with the current state of their alerts. Returns the number requeued. */
-function replayLetters(work: Work, letters: readonly Delivery[], by: string): number {
+function replayLetters(work: AlertTransaction, letters: readonly Delivery[], by: string): number {
   const { rows, nowMs, setup } = work
   let count = 0
   for (const { id } of letters) {
@@ -146,7 +149,7 @@ function replayLetters(work: Work, letters: readonly Delivery[], by: string): nu
     if (letter?.state !== 'dead' || !setup.isThere(letter.channel)) continue
     rows.updateDelivery({
       // Recipients who already have the message are not notified again.
-      ...(letter.deliveredMs === undefined ? withoutParts(letter) : letter),
+      ...(letter.deliveredMs === undefined ? withoutProgress(letter) : letter),
       state: 'queued',
       dueMs: nowMs,
       expiresMs: nowMs + setup.policy.expireAfterMs,
@@ -154,7 +157,7 @@ function replayLetters(work: Work, letters: readonly Delivery[], by: string): nu
       plain: false,
     })
     const sentence = `${by} put it back into the queue of ${letter.channel}.`
-    addLines(work, incidentsOf(rows.deliveryEvents(id)), [{ kind: 'note', sentence }])
+    addTimelineEntries(work, incidentsOf(rows.deliveryEvents(id)), [{ kind: 'note', sentence }])
     work.after(() => work.effects.wakeChannel(letter.channel, true))
     count += 1
   }
@@ -166,6 +169,6 @@ function answer(code: string, sentence: string): AlertAnswer {
 }
 
 /** Returns the result of a command, or a failure if its transaction could not be committed. */
-export function written<T extends AlertAnswer>(done: Transacted<T>): T | AlertAnswer {
+export function answerOrStoreFailure<T extends AlertAnswer>(done: TransactionResult<T>): T | AlertAnswer {
   return done.ok ? done.value : failure('store-unavailable', `It could not be written: ${done.sentence}`)
 }

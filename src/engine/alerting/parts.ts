@@ -1,5 +1,5 @@
 import type { Incident } from '../../core/alert-catalog/types.ts'
-import type { Speaker } from '../../core/alerts/delivery/compose.ts'
+import type { SenderInfo } from '../../core/alerts/delivery/compose.ts'
 import type { AlertPolicy, ChannelPolicy, ReceiverPolicy } from '../../core/alerts/policy.ts'
 import { type Routing, routingOf } from '../../core/alerts/routing/routing.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
@@ -62,14 +62,14 @@ export type AlertPathParts = {
 }
 
 /** The settings that a reload may change. */
-export type Reconfigured = Pick<AlertPathParts, 'policy' | 'channels'> &
+export type ReloadableAlertParts = Pick<AlertPathParts, 'policy' | 'channels'> &
   Partial<Pick<AlertPathParts, 'sender' | 'timeZone' | 'peer' | 'drill' | 'heartbeatsIn' | 'heartbeatsOut'>>
 
 /** The current alerting configuration, indexed for lookups. */
-export type Setup = {
+export type AlertingSetup = {
   readonly policy: AlertPolicy
   readonly routing: Routing
-  readonly speaker: Speaker
+  readonly speaker: SenderInfo
   readonly relayWaitMs: number
   readonly reminds: AlertPathParts['reminds']
   readonly receiver: (name: string) => ReceiverPolicy | undefined
@@ -87,7 +87,7 @@ export type Setup = {
 
 export function setupOf(
   parts: Pick<AlertPathParts, 'policy' | 'channels' | 'minuteOfDay' | 'sender' | 'timeZone' | 'peer' | 'reminds'>,
-): Setup {
+): AlertingSetup {
   const { policy, minuteOfDay, sender, timeZone } = parts
   const receivers = new Map(policy.receivers.map((receiver) => [receiver.name, receiver]))
   const channels = new Map(policy.channels.map((channel) => [channel.name, channel]))

@@ -40,7 +40,7 @@ export class ClusterMonitor {
   /** Starts monitoring. Call it after the core has started. */
   start(): void {
     this.#running = true
-    this.#take(this.#configured)
+    this.#setClusters(this.#configured)
   }
 
   /**
@@ -52,7 +52,7 @@ export class ClusterMonitor {
     this.#alerts.forget()
     if (!this.#running) return
     const old = this.#clusters
-    this.#take(clusters)
+    this.#setClusters(clusters)
     await Promise.all(old.filter((each) => !this.#clusters.includes(each)).map((gone) => gone.close()))
   }
 
@@ -67,13 +67,13 @@ export class ClusterMonitor {
     return this.#clusters.find(({ name }) => name === cluster)?.model()
   }
 
-  #take(clusters: readonly MonitoredCluster[]): void {
+  #setClusters(clusters: readonly MonitoredCluster[]): void {
     this.#clusters = clusters.map((cluster) => {
-      const known = this.#clusters.find((each) => each.isOf(cluster))
+      const known = this.#clusters.find((each) => each.usesSameWatch(cluster))
       known?.configure(cluster)
       return known ?? new WatchedCluster(cluster, this.#parts, () => this.#changed())
     })
-    this.#alerts.endOthers(clusters.map(({ watch }) => watch.cluster))
+    this.#alerts.resolveUnmonitored(clusters.map(({ watch }) => watch.cluster))
     this.#review()
   }
 
@@ -94,7 +94,7 @@ export class ClusterMonitor {
     for (const { name, peers: view } of reviews) if (view !== undefined) peers[name] = view
     // The input for the guards is fed before the alerts.
     this.#peers.put(Object.fromEntries(this.#clusters.map(({ name, endpoints }) => [name, endpoints])), peers)
-    this.#alerts.say(
+    this.#alerts.reportFindings(
       reviews.flatMap(({ findings }) => findings),
       open,
     )

@@ -1,15 +1,15 @@
 import type { BootMemory } from '../../core/cluster/boots.ts'
 import { guestName } from '../../core/cluster/guest-duty.ts'
 import {
+  describeNotStarted,
+  describeStarted,
   judgeStart,
   type MissedStart,
   type MissedStarts,
   missedStart,
-  sayLeft,
-  sayStarted,
 } from '../../core/cluster/missed-starts.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
-import { clause } from '../../core/phrase.ts'
+import { asClause } from '../../core/phrase.ts'
 import type { At } from '../../core/time.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { ClusterMonitorParts } from './parts.ts'
@@ -44,7 +44,7 @@ export class MissedGuests {
     const { state, start, waitUntil } = missedStart(before, model, boots, this.#isHeld)
     // The attempt is recorded before it starts, so it counts whatever its outcome.
     this.#state = state
-    if (start !== undefined) this.#running = this.#take(start, model, before)
+    if (start !== undefined) this.#running = this.#checkAndStart(start, model, before)
     return waitUntil
   }
 
@@ -53,14 +53,14 @@ export class MissedGuests {
     await this.#running
   }
 
-  async #take(start: MissedStart, model: ClusterModel, before: MissedStarts): Promise<void> {
+  async #checkAndStart(start: MissedStart, model: ClusterModel, before: MissedStarts): Promise<void> {
     const { signal } = this.#closing
     const { guest, node, sinceS } = start
     const look = await this.#watch.lookAtGuest(guest.id, node, sinceS, signal)
     if (signal.aborted) return
     const verdict = look.ok
       ? judgeStart(start, look.value, model)
-      : { is: 'unsure' as const, why: clause(look.sentence) }
+      : { is: 'unsure' as const, why: asClause(look.sentence) }
     if (verdict.is === 'locked' || verdict.is === 'unread' || this.#isHeld(node)) {
       // The guest is considered again on the next cluster update.
       this.#state = before
@@ -69,7 +69,7 @@ export class MissedGuests {
     }
     if (verdict.is === 'missed') await this.#start(start)
     if (verdict.is === 'unsure')
-      this.#feed({ kind: 'noted', code: 'guest-not-started', sentence: sayLeft(start, verdict.why) })
+      this.#feed({ kind: 'noted', code: 'guest-not-started', sentence: describeNotStarted(start, verdict.why) })
     this.#running = undefined
     if (signal.aborted) return
     await this.#watch.refresh(['resources', 'tasks'])
@@ -83,7 +83,7 @@ export class MissedGuests {
     const result = await this.#actions.perform({ purpose: 'missed-start', cluster, work }, this.#closing.signal)
     if (this.#closing.signal.aborted) return
     if (result.outcome === 'done') {
-      this.#feed({ kind: 'noted', code: 'guest-started', sentence: sayStarted(start) })
+      this.#feed({ kind: 'noted', code: 'guest-started', sentence: describeStarted(start) })
       return
     }
     const failed = `${guestName(guest)} did not start when ${node} booted, and the watchdog failed to start it. ${result.sentence}`

@@ -1,5 +1,5 @@
 import { CLUSTER_ALERTS } from '../../core/alert-catalog/cluster-table.ts'
-import type { Finding, OpenAlert } from '../../core/cluster/conditions/judge.ts'
+import type { AlertObservation, OpenAlert } from '../../core/cluster/conditions/judge.ts'
 import type { ClusterMonitorParts } from './parts.ts'
 
 /**
@@ -9,7 +9,7 @@ import type { ClusterMonitorParts } from './parts.ts'
 export class ObservedAlerts {
   readonly #parts: Pick<ClusterMonitorParts, 'alerts' | 'feed'>
   /** The text of each condition that was reported as active. It is needed because a disabled alert has no row. */
-  #said = new Map<string, string>()
+  #reported = new Map<string, string>()
 
   constructor(parts: Pick<ClusterMonitorParts, 'alerts' | 'feed'>) {
     this.#parts = parts
@@ -26,23 +26,23 @@ export class ObservedAlerts {
   }
 
   /** Reports the findings, which must cover all clusters. */
-  say(findings: readonly Finding[], open: readonly OpenAlert[]): void {
+  reportFindings(findings: readonly AlertObservation[], open: readonly OpenAlert[]): void {
     const firing = new Set(open.filter((alert) => alert.firing).map(keyOf))
     const known = new Set(open.map(keyOf))
-    const before = this.#said
-    this.#said = new Map([...before].filter(([key]) => known.has(key)))
+    const before = this.#reported
+    this.#reported = new Map([...before].filter(([key]) => known.has(key)))
     for (const finding of findings) {
       const { holds, sentence } = finding
       const key = keyOf(finding)
       if (!holds) {
-        this.#said.delete(key)
+        this.#reported.delete(key)
         firing.delete(key)
         before.delete(key)
         this.#parts.feed({ kind: 'observed', ...finding })
         continue
       }
       const said = before.get(key)
-      this.#said.set(key, sentence)
+      this.#reported.set(key, sentence)
       // The text of a firing alert is final. Only a pending alert can still change its text.
       if (said === sentence || (said !== undefined && firing.has(key))) continue
       this.#parts.feed({ kind: 'observed', ...finding })
@@ -50,7 +50,7 @@ export class ObservedAlerts {
   }
 
   /** Resolves the alerts of clusters that are no longer monitored. */
-  endOthers(clusters: readonly string[]): void {
+  resolveUnmonitored(clusters: readonly string[]): void {
     for (const { name, subject } of this.open()) {
       const cluster = subject.split('/')[0] ?? ''
       if (clusters.includes(cluster)) continue
@@ -61,7 +61,7 @@ export class ObservedAlerts {
 
   /** Causes all conditions to be reported again, because a reload may have enabled an alert. */
   forget(): void {
-    this.#said.clear()
+    this.#reported.clear()
   }
 }
 

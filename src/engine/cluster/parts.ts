@@ -1,6 +1,6 @@
 import type { AlertRecord } from '../../core/alert-catalog/own-types.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
-import type { Clues } from '../../core/cluster/conditions/rule.ts'
+import type { ExternalFacts } from '../../core/cluster/conditions/rule.ts'
 import type { ClusterHost } from '../../core/cluster/matching.ts'
 import type { Feeds, Input } from '../../core/state/types.ts'
 import type { Actions } from '../../ports/actions.ts'
@@ -42,7 +42,7 @@ export type ClusterMonitorParts = {
   readonly holdsGuests: (cluster: string, node: string) => boolean
   readonly actions: Pick<Actions, 'perform'>
   /** Returns the evidence from each node's journal. Conditions without evidence are not evaluated. */
-  readonly clues?: (cluster: string) => Omit<Clues, 'inHands' | 'powerFailure'>
+  readonly clues?: (cluster: string) => Omit<ExternalFacts, 'inHands' | 'powerFailure'>
   /** Returns the clean shutdowns that the journals report, keyed by node. */
   readonly cleanStops?: (cluster: string) => Readonly<Record<string, CleanStop>>
 }

@@ -1,7 +1,12 @@
 import type { BootMemory } from '../../core/cluster/boots.ts'
 import { watchBoots } from '../../core/cluster/boots.ts'
 import { allStops, type CleanStop, goneCleanly, type StopSigns, watchStops } from '../../core/cluster/clean-stops.ts'
-import { type Episodes, type Finding, judgeConditions, type OpenAlert } from '../../core/cluster/conditions/judge.ts'
+import {
+  type AlertObservation,
+  type Episodes,
+  judgeConditions,
+  type OpenAlert,
+} from '../../core/cluster/conditions/judge.ts'
 import { peersOf } from '../../core/cluster/feeds.ts'
 import { nodesOf } from '../../core/cluster/matching.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
@@ -13,13 +18,13 @@ import type { ClusterMonitorParts, MonitoredCluster } from './parts.ts'
 
 export type Review = {
   readonly peers: PeersView | undefined
-  readonly findings: readonly Finding[]
+  readonly findings: readonly AlertObservation[]
   /** The time at which to evaluate the cluster again even if nothing changes. */
   readonly wakeAt: At | undefined
 }
 
 /** A cached model of this age is recomputed before it is returned. */
-const SHOWN_MS = 1_000
+const MODEL_CACHE_MS = 1_000
 
 /** Holds the latest model of one cluster and the state that is carried from one evaluation to the next. */
 export class WatchedCluster {
@@ -48,7 +53,7 @@ export class WatchedCluster {
     return this.#cluster.watch.endpoints().filter(({ endpoint }) => endpoint !== '').length
   }
 
-  isOf({ watch }: MonitoredCluster): boolean {
+  usesSameWatch({ watch }: MonitoredCluster): boolean {
     return watch === this.#cluster.watch
   }
 
@@ -59,7 +64,7 @@ export class WatchedCluster {
 
   model(): ClusterModel {
     const known = this.#model
-    if (known !== undefined && elapsedMs(known.at, this.#parts.clock.now()) < SHOWN_MS) return known
+    if (known !== undefined && elapsedMs(known.at, this.#parts.clock.now()) < MODEL_CACHE_MS) return known
     return this.#judge()
   }
 
@@ -79,11 +84,11 @@ export class WatchedCluster {
     const powerFailure = parts.powerFailure?.(name)
     const clues = {
       ...parts.clues?.(name),
-      inHands: this.#nodesInHands(model),
+      inHands: this.#nodesExpectedDown(model),
       powerFailure,
     }
-    const scene = { model, boots: this.#boots, stops: withJournalStops(this.#stops, fromJournals, model), clues }
-    const { findings, episodes } = judgeConditions(scene, open, this.#episodes)
+    const context = { model, boots: this.#boots, stops: withJournalStops(this.#stops, fromJournals, model), clues }
+    const { findings, episodes } = judgeConditions(context, open, this.#episodes)
     this.#episodes = episodes
     const wakeAt = this.#cluster.startMissed ? this.#missed.step(model, this.#boots) : undefined
     return { peers, findings, wakeAt }
@@ -99,7 +104,7 @@ export class WatchedCluster {
     return this.#model
   }
 
-  #nodesInHands({ nodes }: ClusterModel): readonly string[] {
+  #nodesExpectedDown({ nodes }: ClusterModel): readonly string[] {
     return nodesOf(this.#parts.hostsInHands?.() ?? [], nodes, this.#parts.hostsOf(this.name))
   }
 }

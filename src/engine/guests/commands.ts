@@ -6,10 +6,10 @@ import { list } from '../../core/phrase.ts'
 import { type CodedFailure, failure } from '../../core/result.ts'
 import type { WatchdogAction, WatchdogDevice } from '../../core/state/features/guests.ts'
 import type {
-  GuestAnswer,
   GuestName,
   GuestOrder,
   GuestResets,
+  GuestWatchdogResult,
   GuestWatchdogStatus,
   GuestWatchdogs,
   GuestWatchdogTest,
@@ -17,10 +17,10 @@ import type {
 import { readFacts } from './facts.ts'
 import { HangTest, whyUntestable } from './hang-test.ts'
 import type { GuestMonitor } from './monitor.ts'
-import { placed } from './tracks.ts'
+import { guestOnNode } from './tracks.ts'
 
 type Target = { readonly monitor: GuestMonitor; readonly guest: GuestModel }
-type Status = Promise<GuestAnswer<GuestWatchdogStatus>>
+type StatusPromise = Promise<GuestWatchdogResult<GuestWatchdogStatus>>
 
 /** Implements the operator commands for VM watchdogs across all clusters. */
 export class GuestCommands implements GuestWatchdogs {
@@ -39,16 +39,16 @@ export class GuestCommands implements GuestWatchdogs {
       )
   }
 
-  async status(name: GuestName): Status {
+  async status(name: GuestName): StatusPromise {
     const found = this.#find(name)
     return found.ok ? statusOf(found.value) : found
   }
 
-  async enable(order: GuestOrder & { readonly action?: WatchdogAction; readonly inside: boolean }): Status {
+  async enable(order: GuestOrder & { readonly action?: WatchdogAction; readonly inside: boolean }): StatusPromise {
     const found = this.#find(order)
     if (!found.ok) return found
     const { monitor, guest } = found.value
-    const status = await change(found.value, order.by, (before) => ({
+    const status = await changeWatchdogDevice(found.value, order.by, (before) => ({
       model: 'i6300esb',
       action: order.action ?? before?.action ?? 'reset',
     }))
@@ -58,17 +58,17 @@ export class GuestCommands implements GuestWatchdogs {
     if (status.value.inside === undefined) return notInside(status.value.trouble ?? 'That needs a running Linux guest.')
     const result = await monitor.parts.act('order', guest, { do: 'set-up-feeding' })
     if (result.outcome !== 'done') return notInside(result.sentence)
-    const sentence = `${order.by} installed feed-i6300esb.service in ${placed(guest)}.`
+    const sentence = `${order.by} installed feed-i6300esb.service in ${guestOnNode(guest)}.`
     monitor.tracks.report(guest, { code: 'guest-watchdog-changed', sentence })
     return statusOf(found.value)
   }
 
-  async disable(order: GuestOrder): Status {
+  async disable(order: GuestOrder): StatusPromise {
     const found = this.#find(order)
-    return found.ok ? change(found.value, order.by, () => undefined) : found
+    return found.ok ? changeWatchdogDevice(found.value, order.by, () => undefined) : found
   }
 
-  async test(order: GuestOrder & { readonly confirm: string }): Promise<GuestAnswer<GuestWatchdogTest>> {
+  async test(order: GuestOrder & { readonly confirm: string }): Promise<GuestWatchdogResult<GuestWatchdogTest>> {
     const found = this.#find(order)
     if (!found.ok) return found
     const { monitor, guest } = found.value
@@ -84,7 +84,7 @@ export class GuestCommands implements GuestWatchdogs {
     return test.start(order.by)
   }
 
-  lastTest(name: GuestName): GuestAnswer<GuestWatchdogTest> {
+  lastTest(name: GuestName): GuestWatchdogResult<GuestWatchdogTest> {
     const found = this.#find(name)
     if (!found.ok) return found
     const { monitor, guest } = found.value
@@ -97,7 +97,7 @@ export class GuestCommands implements GuestWatchdogs {
     await Promise.all([...this.#tests.values()].map(({ ended }) => ended))
   }
 
-  #find({ guest: given, cluster }: GuestName): GuestAnswer<Target> {
+  #find({ guest: given, cluster }: GuestName): GuestWatchdogResult<Target> {
     const same = (a: string, b: string) => a.toLowerCase() === b.toLowerCase()
     const monitors = this.#monitors().filter(({ parts }) => cluster === undefined || same(parts.watch.cluster, cluster))
     if (monitors.length === 0) return failure('no-such-target', `No cluster is called ${cluster}.`)
@@ -118,10 +118,10 @@ export class GuestCommands implements GuestWatchdogs {
   }
 }
 
-async function statusOf({ monitor, guest }: Target): Status {
+async function statusOf({ monitor, guest }: Target): StatusPromise {
   const { vms, watch } = monitor.parts
   const [facts, systemId] = await Promise.all([readFacts(vms, guest, 'inspect'), vms.systemId(guest)])
-  if (!facts.ok) return notDone(facts)
+  if (!facts.ok) return toGuestFailure(facts)
   const { settings, inspection, trouble } = facts.value
   monitor.noteDevice(guest.id, (settings.current ?? settings.next) !== undefined)
   const restart = restartAdvice(guest, settings)
@@ -143,24 +143,24 @@ async function statusOf({ monitor, guest }: Target): Status {
 }
 
 /** Changes a VM's watchdog device and returns the status that is read back afterwards. */
-async function change(
+async function changeWatchdogDevice(
   target: Target,
   by: string,
   wanted: (before?: WatchdogDevice) => WatchdogDevice | undefined,
-): Status {
+): StatusPromise {
   const { monitor, guest } = target
   const settings = await monitor.parts.vms.settings(guest)
-  if (!settings.ok) return notDone(settings)
+  if (!settings.ok) return toGuestFailure(settings)
   const device = wanted(settings.value.next ?? settings.value.current)
   if (isSameDevice(device, settings.value.next)) return statusOf(target)
   const result = await monitor.parts.act('order', guest, { do: 'set-watchdog', device })
-  if (result.outcome !== 'done') return notDone(result)
+  if (result.outcome !== 'done') return toGuestFailure(result)
   const what = device === undefined ? 'disabled the watchdog' : `enabled the watchdog (action ${device.action})`
-  monitor.tracks.report(guest, { code: 'guest-watchdog-changed', sentence: `${by} ${what} of ${placed(guest)}.` })
+  monitor.tracks.report(guest, { code: 'guest-watchdog-changed', sentence: `${by} ${what} of ${guestOnNode(guest)}.` })
   return statusOf(target)
 }
 
-function notDone({ code, sentence }: Omit<CodedFailure, 'ok'>): GuestAnswer<never> {
+function toGuestFailure({ code, sentence }: Omit<CodedFailure, 'ok'>): GuestWatchdogResult<never> {
   if (code !== 'forbidden') return failure(code === 'server-error' ? 'refused' : 'unavailable', sentence)
   const remedy =
     'Set guests.watchdogPrivileges to manage, and run the commands that proxmox-watchdog proxmox role prints.'

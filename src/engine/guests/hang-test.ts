@@ -1,16 +1,16 @@
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { isRunning, taskOnGuest } from '../../core/cluster/tasks.ts'
 import { type WatchdogFacts, whyNotTest } from '../../core/guests/diagnosis.ts'
-import { outsideHold } from '../../core/guests/recover.ts'
-import { takeBoot } from '../../core/guests/resets.ts'
-import { spell } from '../../core/phrase.ts'
+import { externalHold } from '../../core/guests/recover.ts'
+import { recordGuestBoot } from '../../core/guests/resets.ts'
+import { durationText } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
 import type { GuestBoot } from '../../core/state/features/guests.ts'
 import { elapsedMs } from '../../core/time.ts'
-import type { GuestAnswer, GuestWatchdogTest } from '../../ports/guest-watchdog.ts'
+import type { GuestWatchdogResult, GuestWatchdogTest } from '../../ports/guest-watchdog.ts'
 import { readFacts } from './facts.ts'
 import type { GuestMonitor } from './monitor.ts'
-import { placed } from './tracks.ts'
+import { guestOnNode } from './tracks.ts'
 
 /**
  * The panicked kernel reboots by itself this long after the watchdog's timeout, so a failed test does not leave the VM
@@ -20,7 +20,7 @@ const FALLBACK_S = 120
 const BOOT_MS = 300_000
 const POLL_MS = 2_000
 /** The failure codes that prove that the command did not run. After any other failure it may have run. */
-const NOT_RUN: readonly string[] = [
+const NOT_RUN_CODES: readonly string[] = [
   'not-leader',
   'forbidden',
   'unauthorized',
@@ -41,7 +41,7 @@ export function whyUntestable({ parts }: GuestMonitor, { id }: GuestModel, facts
   // Console sessions are ignored, because the operator may be watching the console during the test.
   const running = model.tasks.filter((each) => isRunning(each) && !/^(?:vnc|spice|term)proxy$/.test(each.type))
   const task = taskOnGuest(running, guest.vmid, guest.node)
-  return whyNotTest(facts) ?? outsideHold({ ...guest, task }, model, facts.sample.lock)?.sentence
+  return whyNotTest(facts) ?? externalHold({ ...guest, task }, model, facts.sample.lock)?.sentence
 }
 
 /** Hangs one guest's kernel, and proves that its watchdog brings it back and is fed again. */
@@ -56,7 +56,7 @@ export class HangTest {
     this.#guest = guest
   }
 
-  async start(by: string): Promise<GuestAnswer<GuestWatchdogTest>> {
+  async start(by: string): Promise<GuestWatchdogResult<GuestWatchdogTest>> {
     const { parts, tracks } = this.#monitor
     const guest = this.#guest
     await parts.watch.refresh(['resources', 'tasks', 'storage'])
@@ -66,13 +66,13 @@ export class HangTest {
     const why = whyUntestable(this.#monitor, guest, facts.value)
     if (why !== undefined || boot?.timer === undefined) return this.#refuse(why)
     tracks.sampled(guest, sample)
-    tracks.update(guest, (track, now) => takeBoot(track, boot, now))
+    tracks.update(guest, (track, now) => recordGuestBoot(track, boot, now))
     tracks.save()
     const { timeoutS } = boot.timer
-    const sentence = `${by} started a hang test on ${placed(guest)}. Its watchdog should reset it in ${spell(timeoutS * 1000)}.`
+    const sentence = `${by} started a hang test on ${guestOnNode(guest)}. Its watchdog should reset it in ${durationText(timeoutS * 1000)}.`
     tracks.report(guest, { code: 'guest-test-started', sentence })
     const hung = await parts.act('order', guest, { do: 'hang-vm', fallbackS: timeoutS + FALLBACK_S })
-    if (NOT_RUN.includes(hung.code)) {
+    if (NOT_RUN_CODES.includes(hung.code)) {
       this.#end('failed', `could not be made to hang. ${hung.sentence}`)
       return failure('refused', this.progress.sentence)
     }
@@ -95,28 +95,28 @@ export class HangTest {
         )
       boot = read.ok ? read.value : undefined
       if (!read.ok || read.value.id === before.id) continue
-      this.#monitor.tracks.update(this.#guest, (track, now) => takeBoot(track, read.value, now))
+      this.#monitor.tracks.update(this.#guest, (track, now) => recordGuestBoot(track, read.value, now))
       if (boot?.timer?.causedBoot === false) return this.#end('failed', 'is back, but its watchdog did not reset it.')
       if (boot?.timer?.active !== true) continue
-      const took = spell(elapsedMs(began, clock.now()))
+      const took = durationText(elapsedMs(began, clock.now()))
       return this.#end('passed', `was reset by its watchdog, was back after ${took}, and feeds it again.`)
     }
-    this.#end('failed', overdue(before, boot, limitMs))
+    this.#end('failed', describeTimeout(before, boot, limitMs))
   }
 
-  #refuse(why = ''): GuestAnswer<never> {
-    this.progress = { state: 'failed', sentence: `The test of ${placed(this.#guest)} was not started. ${why}` }
+  #refuse(why = ''): GuestWatchdogResult<never> {
+    this.progress = { state: 'failed', sentence: `The test of ${guestOnNode(this.#guest)} was not started. ${why}` }
     return failure('refused', this.progress.sentence)
   }
 
   #end(state: 'passed' | 'failed', what: string): void {
-    const sentence = `Test ${state}: ${placed(this.#guest)} ${what}`
+    const sentence = `Test ${state}: ${guestOnNode(this.#guest)} ${what}`
     this.progress = { state, sentence }
     this.#monitor.tracks.report(this.#guest, { code: `guest-test-${state}`, sentence })
   }
 }
 
-function overdue(before: GuestBoot, boot: GuestBoot | undefined, limitMs: number): string {
-  if (boot === undefined) return `is not back after ${spell(limitMs)}. Check its console.`
+function describeTimeout(before: GuestBoot, boot: GuestBoot | undefined, limitMs: number): string {
+  if (boot === undefined) return `is not back after ${durationText(limitMs)}. Check its console.`
   return boot.id === before.id ? 'did not hang.' : 'is back, but nothing feeds its watchdog after the boot.'
 }

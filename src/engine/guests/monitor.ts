@@ -2,15 +2,15 @@ import { majorOf } from '../../core/audit/access/features.ts'
 import { allowsOnGuest } from '../../core/audit/access/missing.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { hasSpentBudget } from '../../core/guests/recover.ts'
-import { judgeRestart, qemuEventsIn, SETTLE_MS, takeBoot, takeQemuEvent } from '../../core/guests/resets.ts'
-import { dueVisits } from '../../core/guests/signs.ts'
+import { judgeRestart, qemuEventsIn, recordGuestBoot, recordQemuEvent, SETTLE_MS } from '../../core/guests/resets.ts'
+import { dueAgentCalls } from '../../core/guests/signs.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { GuestParts } from './parts.ts'
 import { GuestRecovery } from './recovery.ts'
 import { GuestTracks } from './tracks.ts'
 
 /** The maximum number of guest agents per node that are queried in one poll. */
-const MAX_VISITS = 8
+const MAX_AGENT_CHECKS = 8
 /** Permissions are reread at this interval, because privileges may be granted later. */
 const PERMISSIONS_MS = 600_000
 
@@ -72,7 +72,7 @@ export class GuestMonitor {
     for (const event of events) {
       const id = `qemu/${event.vmid}`
       const guest = { id, name: '', ...guests.find((each) => each.id === id), node }
-      this.tracks.update(guest, (track, now) => takeQemuEvent(track, event, now))
+      this.tracks.update(guest, (track, now) => recordQemuEvent(track, event, now))
     }
     this.tracks.save()
   }
@@ -118,9 +118,9 @@ export class GuestMonitor {
       .map((guest) => ({ guest, track: this.tracks.of(guest.id) }))
       .filter(({ guest, track }) => guest.agent === true || track.signs.restart !== undefined)
     // The agents are queried one at a time, because pvedaemon has only three workers.
-    for (const { guest } of dueVisits(visitable, recovery() !== undefined, MAX_VISITS, began)) {
+    for (const { guest } of dueAgentCalls(visitable, recovery() !== undefined, MAX_AGENT_CHECKS, began)) {
       if (signal.aborted || elapsedMs(began, clock.now()) > intervalMs) return
-      await this.#visit(guest)
+      await this.#checkGuest(guest)
     }
   }
 
@@ -142,13 +142,13 @@ export class GuestMonitor {
     return guests.filter(({ vmid }) => samples.has(vmid))
   }
 
-  async #visit(guest: GuestModel): Promise<void> {
+  async #checkGuest(guest: GuestModel): Promise<void> {
     this.tracks.update(guest, ({ record, signs }, now) => ({ record, signs: { ...signs, visitedAt: now } }))
     if (guest.agent === true) {
       const answered = await this.#recovery.checkLife(guest)
       if (answered !== false && this.#hasDevice(guest)) await this.#readBoot(guest)
     }
-    await this.#settleRestart(guest)
+    await this.#classifyRestart(guest)
   }
 
   async #readBoot(guest: GuestModel): Promise<void> {
@@ -163,10 +163,10 @@ export class GuestMonitor {
       if (!sample.ok) return
       this.tracks.sampled(guest, sample.value)
     }
-    this.tracks.update(guest, (track, now) => takeBoot(track, boot.value, now))
+    this.tracks.update(guest, (track, now) => recordGuestBoot(track, boot.value, now))
   }
 
-  async #settleRestart(guest: GuestModel): Promise<void> {
+  async #classifyRestart(guest: GuestModel): Promise<void> {
     const { clock, vms, watch, signal } = this.parts
     const { restart } = this.tracks.of(guest.id).signs
     if (restart === undefined || elapsedMs(restart.at, clock.now()) < SETTLE_MS) return

@@ -4,11 +4,11 @@ import type { ProbeReplies } from '../../core/guests/signs.ts'
 import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { GuestRecoveryPolicy } from '../../core/state/features/guests.ts'
 import type { Input, State } from '../../core/state/types.ts'
-import type { VmWork } from '../../ports/actions.ts'
+import type { VmActionRequest } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { ServiceJournal } from '../../ports/journal.ts'
-import type { Gate } from '../../ports/pair.ts'
+import type { LeaderGate } from '../../ports/pair.ts'
 import type { VmApi } from '../../ports/vms.ts'
 
 /** The dependencies of the VM monitor for one cluster. */
@@ -16,7 +16,7 @@ export type GuestParts = {
   readonly clock: Clock
   readonly watch: Pick<ClusterWatch, 'cluster' | 'refresh' | 'lookAtGuest' | 'permissions'>
   /** Set if several instances run, in which case only the leader monitors guests. */
-  readonly gate?: Gate
+  readonly gate?: LeaderGate
   readonly vms: VmApi
   readonly model: () => ClusterModel
   readonly intervalMs: number
@@ -28,7 +28,7 @@ export type GuestParts = {
   readonly recovery: () => GuestRecoveryPolicy | undefined
   readonly siteHold: (guest: GuestModel) => Hold | undefined
   /** Changes a VM through the runner. */
-  readonly act: (purpose: 'guest-recovery' | 'order', guest: GuestModel, work: VmWork) => Promise<ActionResult>
+  readonly act: (purpose: 'guest-recovery' | 'order', guest: GuestModel, work: VmActionRequest) => Promise<ActionResult>
   /**
    * Probes a guest. `known` lists addresses that replied earlier, because the agent of a hung guest no longer reports
    * them.

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import type { Says } from '../../core/state/features/evidence.ts'
+import type { ProbeOutcome } from '../../core/state/features/evidence.ts'
 import type { State } from '../../core/state/types.ts'
 import type { ProbeDriver, ProbeTarget } from '../../ports/probe.ts'
 import { GuestProbes } from './probes.ts'
 
-const SAYS: Record<string, Says> = { old: 'silence', new: 'life', docker: 'life', v6: 'probe-broken' }
+const SAYS: Record<string, ProbeOutcome> = { old: 'silence', new: 'life', docker: 'life', v6: 'probe-broken' }
 const round = async (targets: ProbeTarget[]) => targets.map(({ id, address }) => ({ id, says: SAYS[address] }))
 const icmp = { schema: { parse: () => ({}) }, create: async () => ({ round }) } as unknown as ProbeDriver
 

@@ -3,15 +3,15 @@ import { isRunning, taskOnGuest } from '../../core/cluster/tasks.ts'
 import type { Hold } from '../../core/codes.ts'
 import { pausedAdvice } from '../../core/guests/diagnosis.ts'
 import { decideRecovery, isExcluded, type RecoveryDecision } from '../../core/guests/recover.ts'
-import { isSuspect, stillMs, takePing, takeProbes } from '../../core/guests/signs.ts'
-import { count, spell } from '../../core/phrase.ts'
+import { inactiveMs, isSuspect, recordAgentPing, recordProbeReplies } from '../../core/guests/signs.ts'
+import { count, durationText } from '../../core/phrase.ts'
 import type { GuestTrack } from '../../core/state/features/guests.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { GuestParts } from './parts.ts'
-import { type GuestTracks, placed } from './tracks.ts'
+import { type GuestTracks, guestOnNode } from './tracks.ts'
 
 /** If the final check takes longer than this, its result is considered stale. */
-const LAST_LOOK_MS = 30_000
+const FINAL_CHECK_LIMIT_MS = 30_000
 const TASKS_SINCE_S = 3_600
 
 /** Resets hung VMs when the core decides to, and raises an alert for those that stay hung. */
@@ -36,7 +36,9 @@ export class GuestRecovery {
     const known = this.#tracks.of(guest.id).record.run.answeredAt ?? []
     const [ping, replies] = await Promise.all([vms.ping(guest), probe(guest, known)])
     const answered = ping.ok || ping.code === 'agent-no-reply' ? ping.ok : undefined
-    this.#tracks.update(guest, (track, now) => takeProbes(takePing(track, answered, policy, now), replies, now))
+    this.#tracks.update(guest, (track, now) =>
+      recordProbeReplies(recordAgentPing(track, answered, policy, now), replies, now),
+    )
     return answered
   }
 
@@ -45,11 +47,11 @@ export class GuestRecovery {
     for (const guest of model.guests) {
       const track = this.#tracks.of(guest.id)
       if (track.record.run.paused === true) {
-        this.#raise(guest, 'watchdog', `${placed(guest)} hangs. ${pausedAdvice(guest.vmid)}`)
+        this.#raise(guest, 'watchdog', `${guestOnNode(guest)} hangs. ${pausedAdvice(guest.vmid)}`)
       } else if (isSuspect(track, model.at)) {
         const decision = this.#decide(guest, model)
-        if (decision.do === 'reset') await this.#resetAfterLastLook(guest)
-        else this.#leave(guest, decision)
+        if (decision.do === 'reset') await this.#resetAfterFinalCheck(guest)
+        else this.#skipReset(guest, decision)
       }
     }
     this.#resolve(model)
@@ -62,13 +64,13 @@ export class GuestRecovery {
     return decideRecovery({ guest, model, policy, tracks: this.#tracks.all, site: siteHold(guest), now: clock.now() })
   }
 
-  #leave(guest: GuestModel, decision: RecoveryDecision): void {
+  #skipReset(guest: GuestModel, decision: RecoveryDecision): void {
     this.#tracks.update(guest, () => decision.track)
     if (decision.do === 'hold') this.#hold(guest, decision.hold)
   }
 
   /** Rereads all state and repeats the decision immediately before a reset. */
-  async #resetAfterLastLook(guest: GuestModel): Promise<void> {
+  async #resetAfterFinalCheck(guest: GuestModel): Promise<void> {
     const { watch, vms, clock, signal } = this.#parts
     const unsure = (sentence: string) => this.#hold(guest, { code: 'last-look', sentence })
     await watch.refresh(['status', 'resources', 'tasks', 'storage', 'ha'])
@@ -81,14 +83,14 @@ export class GuestRecovery {
     if (!sample.ok) return unsure(sample.sentence)
     const { config, tasks } = look.value
     if (tasks === undefined) return unsure(`The tasks of ${guest.node} cannot be read.`)
-    if (elapsedMs(began, clock.now()) > LAST_LOOK_MS) return unsure(`${guest.node} answers too slowly.`)
+    if (elapsedMs(began, clock.now()) > FINAL_CHECK_LIMIT_MS) return unsure(`${guest.node} answers too slowly.`)
     this.#tracks.sampled(guest, sample.value)
     const model = this.#parts.model()
     const listed = model.guests.find(({ id, node }) => id === guest.id && node === guest.node)
     if (listed === undefined) return
     const task = listed.task ?? taskOnGuest(tasks.filter(isRunning), guest.vmid, guest.node)
     const decision = this.#decide({ ...listed, task, needs: config.storages }, model)
-    return decision.do === 'reset' ? this.#reset(guest, decision.track) : this.#leave(guest, decision)
+    return decision.do === 'reset' ? this.#reset(guest, decision.track) : this.#skipReset(guest, decision)
   }
 
   /**
@@ -97,12 +99,12 @@ export class GuestRecovery {
    */
   async #reset(guest: GuestModel, charged: GuestTrack): Promise<void> {
     const before = this.#tracks.of(guest.id)
-    const signs = this.#signsOf(guest)
+    const signs = this.#describeHang(guest)
     if (!this.#store(guest, before, charged)) {
       return this.#hold(guest, { code: 'store-unavailable', sentence: 'The reset could not be recorded on disk.' })
     }
     const today = `That makes ${count(charged.record.resets.length, 'reset')} in 24 hours.`
-    const sentence = `${placed(guest)} hangs and is being reset: ${signs}, and it no longer answers probes. ${today}`
+    const sentence = `${guestOnNode(guest)} hangs and is being reset: ${signs}, and it no longer answers probes. ${today}`
     this.#tracks.report(guest, { code: 'guest-recovering', sentence })
     const result = await this.#parts.act('guest-recovery', guest, { do: 'reset-vm' })
     if (result.outcome === 'done') {
@@ -112,7 +114,7 @@ export class GuestRecovery {
       }))
       return
     }
-    const failed = `The reset of ${placed(guest)} failed or was not confirmed. ${result.sentence}`
+    const failed = `The reset of ${guestOnNode(guest)} failed or was not confirmed. ${result.sentence}`
     this.#tracks.report(guest, { code: 'guest-recovery-failed', sentence: failed })
   }
 
@@ -124,8 +126,8 @@ export class GuestRecovery {
     return false
   }
 
-  #signsOf({ id }: GuestModel): string {
-    const still = spell(stillMs(this.#tracks.of(id), this.#parts.clock.now()))
+  #describeHang({ id }: GuestModel): string {
+    const still = durationText(inactiveMs(this.#tracks.of(id), this.#parts.clock.now()))
     return `its agent is not responding, it has had no disk or network activity for ${still}`
   }
 
@@ -133,7 +135,7 @@ export class GuestRecovery {
     this.#raise(
       guest,
       code,
-      `${placed(guest)} hangs: ${this.#signsOf(guest)}. It will not be reset. ${sentence} (Reason code: ${code})`,
+      `${guestOnNode(guest)} hangs: ${this.#describeHang(guest)}. It will not be reset. ${sentence} (Reason code: ${code})`,
     )
   }
 

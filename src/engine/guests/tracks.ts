@@ -1,12 +1,12 @@
 import { guestName } from '../../core/cluster/guest-duty.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
-import { expiryEvent, type Noticed } from '../../core/guests/resets.ts'
-import { takeSample } from '../../core/guests/signs.ts'
+import { expiryEvent, type TrackUpdate } from '../../core/guests/resets.ts'
+import { recordSample } from '../../core/guests/signs.ts'
 import {
-  deviceOf,
   type GuestEvent,
   type GuestTrack,
   NEW_TRACK,
+  parseWatchdogSetting,
   type VmSample,
 } from '../../core/state/features/guests.ts'
 import type { ServiceChange } from '../../core/state/types.ts'
@@ -41,7 +41,7 @@ export class GuestTracks {
   }
 
   /** Applies new evidence, and reports a watchdog expiry if the evidence shows one. */
-  update(guest: NamedGuest, take: (track: GuestTrack, now: At) => Noticed): void {
+  update(guest: NamedGuest, take: (track: GuestTrack, now: At) => TrackUpdate): void {
     const before = this.of(guest.id)
     const { witness, ...track } = take(before, this.#parts.clock.now())
     this.#tracks.set(guest.id, track)
@@ -50,12 +50,15 @@ export class GuestTracks {
     }
     if (witness === undefined) return
     this.save()
-    this.report(guest, expiryEvent(placed(guest), deviceOf(guest.watchdog ?? '').action, witness, track))
+    this.report(
+      guest,
+      expiryEvent(guestOnNode(guest), parseWatchdogSetting(guest.watchdog ?? '').action, witness, track),
+    )
   }
 
   sampled(guest: NamedGuest, sample: VmSample): void {
     const maxGapMs = Math.max(MIN_GAP_MS, MAX_MISSED_POLLS * this.#parts.intervalMs)
-    this.update(guest, (track, now) => takeSample(track, sample, now, maxGapMs))
+    this.update(guest, (track, now) => recordSample(track, sample, now, maxGapMs))
   }
 
   report({ id }: NamedGuest, event: GuestEvent): void {
@@ -100,6 +103,6 @@ export class GuestTracks {
 }
 
 /** Returns a guest's name together with its node, for use in messages. */
-export function placed(guest: NamedGuest): string {
+export function guestOnNode(guest: NamedGuest): string {
   return `${guestName(guest)} on ${guest.node}`
 }

@@ -1,15 +1,15 @@
-import { letGo, type Owner, ownersOf } from '../../core/actions/shared-settings.ts'
+import { decideRelease, ownersOf, type SettingOwner } from '../../core/actions/shared-settings.ts'
 import { nodeFindings } from '../../core/audit/node-findings.ts'
 import { quorumFindings } from '../../core/audit/quorum-findings.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import { isMasked, muxRuns } from '../../core/node-watchdog/for-good.ts'
 import { staysDisarmed } from '../../core/node-watchdog/next-step.ts'
-import { refusal } from '../../core/node-watchdog/refuse.ts'
-import { adopted } from '../../core/node-watchdog/restart.ts'
-import { sightOf } from '../../core/node-watchdog/sight.ts'
-import type { Inside } from '../../core/node-watchdog/types.ts'
+import { checkDisarm } from '../../core/node-watchdog/refuse.ts'
+import { adoptDisarmRow } from '../../core/node-watchdog/restart.ts'
+import { observeForDisarm } from '../../core/node-watchdog/sight.ts'
+import type { NodeInspection } from '../../core/node-watchdog/types.ts'
 import { DISARM_REFUSALS } from '../../core/node-watchdog/types.ts'
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
 import { keyOf } from '../../core/state/features/disarm.ts'
@@ -24,14 +24,14 @@ import type {
   DisarmStore,
   NodeName,
   NodeWatchdogAnswer,
+  NodeWatchdogProgress,
   NodeWatchdogStatus,
   NodeWatchdogs,
-  NodeWatchdogWork,
 } from '../../ports/node-watchdog.ts'
 import { nodeFacts } from './facts.ts'
-import { DisarmRun, type RunParts } from './run.ts'
+import { DisarmRun, type DisarmRunParts } from './run.ts'
 
-export type DisarmServiceParts = Pick<RunParts, 'clock' | 'actions' | 'store' | 'report' | 'late'> & {
+export type DisarmServiceParts = Pick<DisarmRunParts, 'clock' | 'actions' | 'store' | 'report' | 'late'> & {
   readonly state: () => State
   /** Returns the current watches, which a reload may change. */
   readonly watches: () => readonly ClusterWatch[]
@@ -55,7 +55,7 @@ export class DisarmService implements NodeWatchdogs {
   start(): void {
     const now = this.#clock.now()
     for (const kept of this.#store.load()) {
-      const row = adopted(kept, now)
+      const row = adoptDisarmRow(kept, now)
       if (row !== kept) this.#store.put(row)
       this.#run(row)
     }
@@ -71,7 +71,7 @@ export class DisarmService implements NodeWatchdogs {
     return [...this.#runs.values()].flatMap(({ row }) => row ?? [])
   }
 
-  work(name: NodeName): NodeWatchdogWork | undefined {
+  work(name: NodeName): NodeWatchdogProgress | undefined {
     const found = this.#find(name)
     if (!found.ok) return undefined
     return this.#runs.get(keyOf({ cluster: found.watch.cluster, node: name.node }))?.work() ?? IDLE
@@ -109,7 +109,7 @@ export class DisarmService implements NodeWatchdogs {
     const { wanted, inside } = checked
     if (!this.#store.put(wanted)) return failure('store-unavailable', DISARM_REFUSALS['store-unavailable'])
     this.#run(wanted, inside)
-    const until = request.forMs === undefined ? 'permanently' : `for ${spell(request.forMs)}`
+    const until = request.forMs === undefined ? 'permanently' : `for ${durationText(request.forMs)}`
     const sentence = `The watchdog of ${request.node} is being disarmed ${until}.`
     this.#parts.report(wanted, sentence, 'begun')
     return { ok: true, code: 'disarming', sentence }
@@ -121,14 +121,14 @@ export class DisarmService implements NodeWatchdogs {
   }
 
   /** Checks whether a disarm request can proceed, without changing anything. */
-  async #check(request: DisarmRequest): Promise<NodeWatchdogAnswer | { wanted: DisarmRow; inside?: Inside }> {
+  async #check(request: DisarmRequest): Promise<NodeWatchdogAnswer | { wanted: DisarmRow; inside?: NodeInspection }> {
     const found = this.#find(request)
     if (!found.ok) return found
     const { watch } = found
     const key = keyOf({ cluster: watch.cluster, node: request.node })
     await watch.refresh(['version', 'status', 'votes', 'qdevice', 'ha'])
     const wanted = this.#rowFor(request, watch.cluster, this.#runs.get(key)?.row)
-    const inside = wanted.forGood ? await this.#lookInside(watch.cluster, request.node) : undefined
+    const inside = wanted.forGood ? await this.#inspectNode(watch.cluster, request.node) : undefined
     if (inside?.ok === false) return failure('no-inside', inside.sentence)
     const refused = this.#refused(wanted, watch, inside)
     if (refused !== undefined) return { ok: refused.code === 'nothing-to-disarm', ...refused }
@@ -152,7 +152,7 @@ export class DisarmService implements NodeWatchdogs {
     // Arming proceeds even if the write fails, because armed is the safe state.
     this.#store.put(row)
     this.#run(row)
-    const next = letGo(haAsked ? this.#owners(cluster, name.node) : [])
+    const next = decideRelease(haAsked ? this.#owners(cluster, name.node) : [])
     const sentence =
       next.do === 'undo' ? `The watchdog of ${name.node} is being armed again.` : staysDisarmed(cluster, next.reason)
     return { ok: true, code: 'arming', sentence }
@@ -165,9 +165,14 @@ export class DisarmService implements NodeWatchdogs {
   async #disarmedByOthers(node: string, by: string, watch: ClusterWatch): Promise<DisarmRow | NodeWatchdogAnswer> {
     const { cluster } = watch
     await watch.refresh(['status', 'ha'])
-    const inside = await this.#lookInside(cluster, node)
+    const inside = await this.#inspectNode(cluster, node)
     const now = this.#clock.now()
-    const { trusted, armed } = sightOf(judgeCluster(watch.views(), now), { node, now, reached: false, owners: [] })
+    const { trusted, armed } = observeForDisarm(judgeCluster(watch.views(), now), {
+      node,
+      now,
+      reached: false,
+      owners: [],
+    })
     if (!trusted)
       return failure(
         'not-trusted',
@@ -208,19 +213,19 @@ export class DisarmService implements NodeWatchdogs {
     }
   }
 
-  #refused(wanted: DisarmRow, watch: ClusterWatch, inside: Inside | undefined) {
+  #refused(wanted: DisarmRow, watch: ClusterWatch, inside: NodeInspection | undefined) {
     const now = this.#clock.now()
-    const sight = sightOf(judgeCluster(watch.views(), now), {
+    const observation = observeForDisarm(judgeCluster(watch.views(), now), {
       node: wanted.node,
       now,
       reached: this.#shellOf(watch.cluster)?.reaches(wanted.node) === true,
       owners: this.#owners(watch.cluster),
       inside,
     })
-    return refusal(wanted, sight)
+    return checkDisarm(wanted, observation)
   }
 
-  async #lookInside(cluster: string, node: string): Promise<Inside | undefined> {
+  async #inspectNode(cluster: string, node: string): Promise<NodeInspection | undefined> {
     const shell = this.#shellOf(cluster)
     if (shell?.reaches(node) !== true) return undefined
     const looked = await shell.look(node)
@@ -228,7 +233,7 @@ export class DisarmService implements NodeWatchdogs {
     return looked.ok ? { ok: true, at, facts: looked.facts } : { ok: false, at, sentence: looked.sentence }
   }
 
-  #run(row: DisarmRow, inside?: Inside): void {
+  #run(row: DisarmRow, inside?: NodeInspection): void {
     const key = keyOf(row)
     const known = this.#runs.get(key)
     if (known !== undefined) return known.replace(row)
@@ -247,7 +252,7 @@ export class DisarmService implements NodeWatchdogs {
     run.start()
   }
 
-  #owners(cluster: string, exceptNode?: string): readonly Owner[] {
+  #owners(cluster: string, exceptNode?: string): readonly SettingOwner[] {
     return ownersOf(this.#parts.state(), cluster, 'ha-disarmed', exceptNode && `disarm/${exceptNode}`)
   }
 
@@ -255,7 +260,7 @@ export class DisarmService implements NodeWatchdogs {
     return this.#parts.shells().find((shell) => shell.cluster === cluster)
   }
 
-  #find({ cluster, node }: NodeName): Found {
+  #find({ cluster, node }: NodeName): ClusterLookup {
     const among = this.#parts.watches().filter((watch) => cluster === undefined || watch.cluster === cluster)
     if (among.length === 0) {
       const sentence = cluster === undefined ? 'No Proxmox cluster is configured.' : `No cluster is called ${cluster}.`
@@ -265,7 +270,7 @@ export class DisarmService implements NodeWatchdogs {
       const views = Object.values(watch.views().views)
       return views.some((view) => view.node === node || view.status?.value.members.some(({ name }) => name === node))
     })
-    const [watch, another] = has.length === 0 ? this.#remembered(among, node) : has
+    const [watch, another] = has.length === 0 ? this.#clustersWithRecord(among, node) : has
     if (watch === undefined) return failure('no-such-node', `No cluster has a node called ${node}.`)
     if (another === undefined) return { ok: true, watch }
     const names = has.map((each) => each.cluster).join(', ')
@@ -276,14 +281,14 @@ export class DisarmService implements NodeWatchdogs {
    * Returns the clusters that have a disarm record for a node, so that it can be armed even while its cluster is not
    * responding.
    */
-  #remembered(among: readonly ClusterWatch[], node: string): readonly ClusterWatch[] {
+  #clustersWithRecord(among: readonly ClusterWatch[], node: string): readonly ClusterWatch[] {
     return among.filter(({ cluster }) => this.#runs.get(keyOf({ cluster, node }))?.row !== undefined)
   }
 }
 
-type Found = Result<{ watch: ClusterWatch }, CodedFailure<'no-such-node'>>
+type ClusterLookup = Result<{ watch: ClusterWatch }, CodedFailure<'no-such-node'>>
 
-const IDLE: NodeWatchdogWork = { working: false, steps: [] }
+const IDLE: NodeWatchdogProgress = { working: false, steps: [] }
 
 /** Returns a store that is backed by the journal's `disarms` collection. */
 export function journalDisarms(journal: ServiceJournal): DisarmStore {

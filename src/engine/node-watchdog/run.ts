@@ -1,7 +1,7 @@
 import { judgeCluster } from '../../core/cluster/model.ts'
-import { armedAgain, nextStep, turned } from '../../core/node-watchdog/next-step.ts'
-import { sightOf } from '../../core/node-watchdog/sight.ts'
-import type { Inside, Sight, Step } from '../../core/node-watchdog/types.ts'
+import { nextStep, rearmIfExpired, withGoalArmed } from '../../core/node-watchdog/next-step.ts'
+import { observeForDisarm } from '../../core/node-watchdog/sight.ts'
+import type { DisarmObservation, DisarmStep, NodeInspection } from '../../core/node-watchdog/types.ts'
 import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
@@ -9,9 +9,9 @@ import type { Action, Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
-import type { DisarmStore, NodeWatchdogWork } from '../../ports/node-watchdog.ts'
+import type { DisarmStore, NodeWatchdogProgress } from '../../ports/node-watchdog.ts'
 
-export type RunParts = {
+export type DisarmRunParts = {
   readonly clock: Clock
   /** Returns the current watch. It is called each time, because a reload may replace it. */
   readonly watch: () => ClusterWatch | undefined
@@ -19,7 +19,7 @@ export type RunParts = {
   readonly actions: Pick<Actions, 'perform'>
   readonly store: DisarmStore
   /** Returns the other owners that are keeping HA disarmed. */
-  readonly owners: () => Sight['owners']
+  readonly owners: () => DisarmObservation['owners']
   readonly report: (row: DisarmRow, sentence: string, kind: 'begun' | 'disarmed' | 'armed' | 'trouble') => void
   /** Reports that the watchdog was not armed again in time. `sentence` is undefined once it has been armed. */
   readonly late: (row: DisarmRow, sentence: string | undefined) => void
@@ -31,28 +31,34 @@ const MAX_STEPS = 100
 const MAX_SLEEP_MS = 3_600_000
 const SECTIONS = ['status', 'votes', 'qdevice', 'ha'] as const
 /** The failure codes that a retry cannot fix. */
-const HARD: ReadonlySet<string> = new Set(['not-supported', 'forbidden', 'rejected', 'not-found', 'unauthorized'])
+const PERMANENT_FAILURES: ReadonlySet<string> = new Set([
+  'not-supported',
+  'forbidden',
+  'rejected',
+  'not-found',
+  'unauthorized',
+])
 
 /** Moves one node's watchdog to the requested state step by step, and runs until all changes have been undone. */
 export class DisarmRun {
-  readonly #parts: RunParts
+  readonly #parts: DisarmRunParts
   readonly #closing = new AbortController()
   #row: DisarmRow | undefined
-  #inside: Inside | undefined
-  #steps: NodeWatchdogWork['steps'] = []
+  #inside: NodeInspection | undefined
+  #steps: NodeWatchdogProgress['steps'] = []
   #lastId = 0
-  #nap = new AbortController()
+  #sleepAbort = new AbortController()
   #late = false
   #loop: Promise<void> = Promise.resolve()
 
-  constructor(row: DisarmRow, parts: RunParts, inside?: Inside) {
+  constructor(row: DisarmRow, parts: DisarmRunParts, inside?: NodeInspection) {
     this.#row = row
     this.#parts = parts
     this.#inside = inside
   }
 
   start(): void {
-    this.#loop = this.#go()
+    this.#loop = this.#runSteps()
   }
 
   /** Switches to a new request for the same node. The caller has already stored it. */
@@ -61,7 +67,7 @@ export class DisarmRun {
     this.#row = row
     // The steps of the earlier request may say that work can begin.
     this.#steps = []
-    this.#nap.abort()
+    this.#sleepAbort.abort()
     if (ended) this.start()
   }
 
@@ -69,7 +75,7 @@ export class DisarmRun {
     return this.#row
   }
 
-  work(): NodeWatchdogWork {
+  work(): NodeWatchdogProgress {
     const row = this.#row
     const working = row !== undefined && row.settledAt === undefined
     return { row, working, steps: this.#steps }
@@ -77,38 +83,38 @@ export class DisarmRun {
 
   async close(): Promise<void> {
     this.#closing.abort()
-    this.#nap.abort()
+    this.#sleepAbort.abort()
     await this.#loop
   }
 
-  async #go(): Promise<void> {
+  async #runSteps(): Promise<void> {
     while (!this.#closing.signal.aborted) {
       const before = this.#row
       if (before === undefined) return
-      const row = turned(before, { now: this.#parts.clock.now() })
+      const row = rearmIfExpired(before, { now: this.#parts.clock.now() })
       if (row !== before) {
         // Arming proceeds even if this write fails, because a restarted process would also find the deadline expired.
-        this.#keep(row)
-        this.#say(row.note)
+        this.#saveRow(row)
+        this.#addProgress(row.note)
         // An operator may be waiting for the confirmation that the watchdog is disarmed, and must learn that it will
         // not come.
         if (before.settledAt === undefined) this.#parts.report(row, row.note, 'trouble')
       }
-      const sight = await this.#look(row)
+      const observation = await this.#observe(row)
       // A new request may have arrived in the meantime.
       if (this.#row !== row || this.#closing.signal.aborted) continue
-      await this.#take(nextStep(row, sight), row, sight)
+      await this.#executeStep(nextStep(row, observation), row, observation)
     }
   }
 
-  async #look(row: DisarmRow): Promise<Sight> {
+  async #observe(row: DisarmRow): Promise<DisarmObservation> {
     const { clock, owners, shell } = this.#parts
     const watch = this.#parts.watch()
     const resting = row.settledAt !== undefined && row.goal === 'disarmed'
     if (watch !== undefined && !resting) await watch.refresh(SECTIONS)
     const now = clock.now()
     const views = watch?.views()
-    return sightOf(views === undefined ? undefined : judgeCluster(views, now), {
+    return observeForDisarm(views === undefined ? undefined : judgeCluster(views, now), {
       node: row.node,
       now,
       reached: shell()?.reaches(row.node) === true,
@@ -117,29 +123,29 @@ export class DisarmRun {
     })
   }
 
-  async #take(step: Step, row: DisarmRow, sight: Sight): Promise<void> {
+  async #executeStep(step: DisarmStep, row: DisarmRow, observation: DisarmObservation): Promise<void> {
     const { clock } = this.#parts
     switch (step.do) {
       case 'look':
-        this.#inside = await this.#lookInside(row.node)
+        this.#inside = await this.#inspectNode(row.node)
         return
       case 'wait':
-        this.#say(step.sentence)
-        this.#watchLateness(row, step.sentence, sight.now)
+        this.#addProgress(step.sentence)
+        this.#watchLateness(row, step.sentence, observation.now)
         return this.#sleep(row)
       case 'disarm-ha':
-        return this.#disarmHa(row, sight)
+        return this.#disarmHa(row, observation)
       case 'arm-ha':
         return this.#armHa(row)
       case 'act':
         return this.#act(step, row)
       case 'settle':
-        this.#keep({ ...row, settledAt: clock.now(), note: step.sentence })
-        this.#say(step.sentence)
+        this.#saveRow({ ...row, settledAt: clock.now(), note: step.sentence })
+        this.#addProgress(step.sentence)
         this.#parts.report(row, step.sentence, 'disarmed')
         return
       case 'turn-back':
-        this.#turnBack(row, step.sentence)
+        this.#cancelDisarm(row, step.sentence)
         return
       case 'forget':
         return this.#forget(row, step.sentence)
@@ -147,9 +153,9 @@ export class DisarmRun {
   }
 
   /** Asks HA to disarm. The record is stored first, so the deadline is known whatever happens next. */
-  async #disarmHa(row: DisarmRow, sight: Sight): Promise<void> {
+  async #disarmHa(row: DisarmRow, observation: DisarmObservation): Promise<void> {
     // HA ignores a second request, so a row that joins another owner takes over its mode.
-    const joined = sight.armed === 'disarmed' ? sight.owners.find(({ undoes }) => undoes) : undefined
+    const joined = observation.armed === 'disarmed' ? observation.owners.find(({ undoes }) => undoes) : undefined
     const asked = {
       ...row,
       mode: joined?.mode ?? row.mode,
@@ -157,35 +163,36 @@ export class DisarmRun {
       askedAt: this.#parts.clock.now(),
       note: 'Asking HA to release the watchdogs.',
     }
-    if (!this.#keep(asked)) return this.#turnBack(row, 'Disarming was cancelled: the state database cannot be written.')
-    this.#say(asked.note)
-    if (sight.trusted && sight.armed === 'disarmed') return
+    if (!this.#saveRow(asked))
+      return this.#cancelDisarm(row, 'Disarming was cancelled: the state database cannot be written.')
+    this.#addProgress(asked.note)
+    if (observation.trusted && observation.armed === 'disarmed') return
     const result = await this.#perform('disarm', row, { do: 'quiet-ha', way: 'disarm', mode: row.mode })
     // A new request may have arrived in the meantime.
     if (result.outcome === 'done' || this.#row !== asked) return
-    this.#say(result.sentence)
+    this.#addProgress(result.sentence)
     // A refused request had no effect, but changes from earlier requests must still be undone.
-    if (HARD.has(result.code)) this.#turnBack({ ...asked, haAsked: row.haAsked }, result.sentence)
+    if (PERMANENT_FAILURES.has(result.code)) this.#cancelDisarm({ ...asked, haAsked: row.haAsked }, result.sentence)
   }
 
   async #armHa(row: DisarmRow): Promise<void> {
-    this.#keep({ ...row, askedAt: this.#parts.clock.now(), note: 'Arming HA again.' })
-    this.#say('Arming HA again.')
+    this.#saveRow({ ...row, askedAt: this.#parts.clock.now(), note: 'Arming HA again.' })
+    this.#addProgress('Arming HA again.')
     const result = await this.#perform('arm-ha', row, { do: 'arm-ha', way: 'disarm' })
-    if (result.outcome !== 'done') this.#say(result.sentence)
+    if (result.outcome !== 'done') this.#addProgress(result.sentence)
   }
 
-  async #act(step: Extract<Step, { readonly do: 'act' }>, row: DisarmRow): Promise<void> {
-    const kept = this.#keep({ ...row, muxTouched: true, note: step.sentence })
+  async #act(step: Extract<DisarmStep, { readonly do: 'act' }>, row: DisarmRow): Promise<void> {
+    const kept = this.#saveRow({ ...row, muxTouched: true, note: step.sentence })
     if (!kept && row.goal === 'disarmed')
-      return this.#turnBack(row, 'Disarming was cancelled: the state database cannot be written.')
-    this.#say(step.sentence)
+      return this.#cancelDisarm(row, 'Disarming was cancelled: the state database cannot be written.')
+    this.#addProgress(step.sentence)
     const purpose = row.goal === 'disarmed' ? 'disarm' : 'order'
     const result = await this.#perform(purpose, row, { do: 'on-node', node: row.node, act: step.act })
     // Force a new inspection of the node, whatever the command returned.
     this.#inside = undefined
     if (result.outcome === 'done') return
-    this.#say(result.sentence)
+    this.#addProgress(result.sentence)
     await this.#sleep(row)
   }
 
@@ -193,40 +200,40 @@ export class DisarmRun {
     return this.#parts.actions.perform({ purpose, cluster, work }, this.#closing.signal)
   }
 
-  #turnBack(row: DisarmRow, sentence: string): void {
-    const back = armedAgain(row, { now: this.#parts.clock.now() }, sentence)
-    this.#keep(back)
-    this.#say(sentence)
+  #cancelDisarm(row: DisarmRow, sentence: string): void {
+    const back = withGoalArmed(row, { now: this.#parts.clock.now() }, sentence)
+    this.#saveRow(back)
+    this.#addProgress(sentence)
     this.#parts.report(back, sentence, 'trouble')
   }
 
   async #forget(row: DisarmRow, sentence: string): Promise<void> {
     if (!this.#parts.store.remove(row)) {
-      this.#say(`${sentence} Saving this to the state database failed; retrying.`)
+      this.#addProgress(`${sentence} Saving this to the state database failed; retrying.`)
       return this.#sleep(row)
     }
     this.#row = undefined
-    this.#say(sentence)
+    this.#addProgress(sentence)
     if (this.#late) this.#parts.late(row, undefined)
     this.#late = false
     this.#parts.report(row, sentence, 'armed')
   }
 
-  async #lookInside(node: string): Promise<Inside> {
+  async #inspectNode(node: string): Promise<NodeInspection> {
     const looked = await this.#parts.shell()?.look(node, this.#closing.signal)
     const at = this.#parts.clock.now()
     if (looked === undefined) return { ok: false, at, sentence: `SSH is no longer configured for ${node}.` }
     return looked.ok ? { ok: true, at, facts: looked.facts } : { ok: false, at, sentence: looked.sentence }
   }
 
-  #keep(row: DisarmRow): boolean {
+  #saveRow(row: DisarmRow): boolean {
     const kept = this.#parts.store.put(row)
     this.#row = row
     return kept
   }
 
   /** Appends a progress step, unless it repeats the previous one. */
-  #say(sentence: string): void {
+  #addProgress(sentence: string): void {
     if (this.#steps.at(-1)?.sentence === sentence) return
     this.#lastId += 1
     const step = { id: this.#lastId, at: this.#parts.clock.now(), sentence }
@@ -244,8 +251,8 @@ export class DisarmRun {
     const { clock } = this.#parts
     const rests = row.settledAt !== undefined && row.goal === 'disarmed'
     const dueMs = row.rearmAt === undefined ? MAX_SLEEP_MS : Math.max(0, elapsedMs(clock.now(), row.rearmAt))
-    this.#nap = new AbortController()
+    this.#sleepAbort = new AbortController()
     if (this.#closing.signal.aborted) return
-    await clock.sleep(rests ? Math.min(dueMs, MAX_SLEEP_MS) : POLL_MS, this.#nap.signal)
+    await clock.sleep(rests ? Math.min(dueMs, MAX_SLEEP_MS) : POLL_MS, this.#sleepAbort.signal)
   }
 }

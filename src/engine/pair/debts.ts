@@ -1,19 +1,19 @@
 import { backoffMs } from '../../core/operations/command.ts'
-import { judgeDebt } from '../../core/pair/debts.ts'
-import { cutLegs } from '../../core/pair/takeover.ts'
+import { decideOwnBreadcrumb } from '../../core/pair/debts.ts'
+import { legsPossiblyOff } from '../../core/pair/takeover.ts'
 import { count } from '../../core/phrase.ts'
 import { deviceOf } from '../../core/power/outlets.ts'
-import { type CommandResult, OFF_LEAVES_WITHIN_MS, outletKey } from '../../core/state/features/power.ts'
+import { type CommandResult, OFF_SEND_DEADLINE_MS, outletKey } from '../../core/state/features/power.ts'
 import { sinceMs } from '../../core/state/since.ts'
 import type { FoundBreadcrumb } from '../../core/state/types.ts'
 import type { PairParts } from './parts.ts'
 
 const MAX_BACKOFF_MS = 60_000
-const LOUD_AFTER_TRIES = 3
+const REPORT_AFTER_FAILURES = 3
 
-type Debt = { readonly breadcrumb: FoundBreadcrumb; failures: number; notBeforeMs: number; paying?: Promise<void> }
+type PendingOn = { readonly breadcrumb: FoundBreadcrumb; failures: number; notBeforeMs: number; paying?: Promise<void> }
 
-export type Standing = {
+export type ElectionView = {
   /** Reports whether etcd names a leader whose rows this instance has replicated. */
   readonly isInformed: () => boolean
   /** Resolves after the next exchange with etcd, whether or not it succeeded. */
@@ -24,17 +24,17 @@ export type Standing = {
  * Tracks the outlets that this instance switched off as leader and must still switch on. It sends each ON once, unless
  * a leader takes care of it.
  */
-export class Debts {
+export class PendingOns {
   /** The operations with an OFF that etcd has not confirmed as finished within the term. */
   readonly mayBeLate = new Set<string>()
   readonly #parts: PairParts
-  readonly #standing: Standing
-  #debts = new Set<Debt>()
+  readonly #standing: ElectionView
+  #debts = new Set<PendingOn>()
   #isStopping = false
   /** Maps each operation of this term that has a breadcrumb to whether its OFF may have been sent. */
   readonly #hasCut = new Map<string, boolean>()
 
-  constructor(parts: PairParts, standing: Standing) {
+  constructor(parts: PairParts, standing: ElectionView) {
     this.#parts = parts
     this.#standing = standing
   }
@@ -75,7 +75,7 @@ export class Debts {
    */
   assume(): void {
     const { state, breadcrumbs, clock } = this.#parts
-    for (const { operation, leg } of cutLegs(state())) {
+    for (const { operation, leg } of legsPossiblyOff(state())) {
       const { id: intent, target, reason, holdMs } = operation
       const { wallMs: offAtWallMs, bootId, monoMs: offAtMonoMs } = leg.offCommittedAt ?? clock.now()
       this.#hasCut.set(intent, true)
@@ -91,27 +91,27 @@ export class Debts {
       const verdict = this.#judge(debt)
       if (verdict === 'forget') this.#settle(debt)
       if (verdict !== 'pay') continue
-      debt.paying = this.#pay(debt).finally(() => {
+      debt.paying = this.#switchOn(debt).finally(() => {
         debt.paying = undefined
       })
     }
   }
 
   /** Makes every ON that no leader is known to handle due at once, for shutdown. Returns true if any are left. */
-  hurry(): boolean {
+  expedite(): boolean {
     this.#isStopping = true
     return [...this.#debts].some((debt) => this.#judge(debt) === 'pay')
   }
 
-  #judge(debt: Debt): ReturnType<typeof judgeDebt> {
+  #judge(debt: PendingOn): ReturnType<typeof decideOwnBreadcrumb> {
     if (!this.#debts.has(debt)) return 'wait'
     const { state, clock } = this.#parts
     const breadcrumb = this.#isStopping ? { ...debt.breadcrumb, holdMs: 0 } : debt.breadcrumb
     const known = { isInformed: this.#standing.isInformed(), mayBeLate: this.mayBeLate.has(breadcrumb.intent) }
-    return judgeDebt(state(), breadcrumb, known, clock.now())
+    return decideOwnBreadcrumb(state(), breadcrumb, known, clock.now())
   }
 
-  async #pay(debt: Debt): Promise<void> {
+  async #switchOn(debt: PendingOn): Promise<void> {
     const { breadcrumb } = debt
     const { device, deviceId, target } = breadcrumb
     const found = await this.#send(debt, 'identify')
@@ -119,7 +119,7 @@ export class Debts {
     if (deviceId !== undefined && found.identity?.deviceId !== deviceId) {
       return this.#fail(debt, `${device} is not the device that was pinned.`)
     }
-    if (found.reading?.state === 'on') return this.#settleUnlessLanding(debt)
+    if (found.reading?.state === 'on') return this.#settleUnlessOffInFlight(debt)
     // Another leader writes an OFF to etcd before sending it, so a fresh read will show it.
     await this.#standing.refresh()
     if (this.#judge(debt) !== 'pay') return
@@ -131,16 +131,16 @@ export class Debts {
     this.#parts.feed({ kind: 'noted', code: 'pair-debt-paid', host: target, sentence })
   }
 
-  #settleUnlessLanding(debt: Debt): void {
+  #settleUnlessOffInFlight(debt: PendingOn): void {
     const { state, clock } = this.#parts
     const { device, offAt } = debt.breadcrumb
-    const landsMs = OFF_LEAVES_WITHIN_MS * clock.pace + (deviceOf(state(), device)?.slowestCommandMs ?? 0)
+    const landsMs = OFF_SEND_DEADLINE_MS * clock.pace + (deviceOf(state(), device)?.slowestCommandMs ?? 0)
     const leftMs = landsMs - sinceMs(state(), offAt, clock.now())
     if (leftMs > 0) debt.notBeforeMs = clock.now().monoMs + leftMs
     else this.#settle(debt)
   }
 
-  #settle(debt: Debt): void {
+  #settle(debt: PendingOn): void {
     if (!this.#debts.delete(debt)) return
     const { intent } = debt.breadcrumb
     if ([...this.#debts].some(({ breadcrumb }) => breadcrumb.intent === intent)) return
@@ -148,16 +148,16 @@ export class Debts {
     this.#parts.breadcrumbs.remove(intent)
   }
 
-  #fail(debt: Debt, why: string): void {
+  #fail(debt: PendingOn, why: string): void {
     const { breadcrumb } = debt
     debt.failures += 1
     debt.notBeforeMs = this.#parts.clock.now().monoMs + backoffMs(debt.failures, MAX_BACKOFF_MS)
-    if (debt.failures !== LOUD_AFTER_TRIES) return
+    if (debt.failures !== REPORT_AFTER_FAILURES) return
     const sentence = `Outlet ${outletKey(breadcrumb)} of ${breadcrumb.target} may still be off, and cannot be turned on: ${why} The watchdog keeps trying.`
     this.#parts.feed({ kind: 'noted', code: 'on-failed', host: breadcrumb.target, sentence })
   }
 
-  #send({ breadcrumb, failures }: Debt, op: 'identify' | 'on'): Promise<CommandResult> {
+  #send({ breadcrumb, failures }: PendingOn, op: 'identify' | 'on'): Promise<CommandResult> {
     const { intent, device, outlet } = breadcrumb
     const sendBefore = this.#parts.clock.now()
     const command = {

@@ -1,8 +1,8 @@
-import { fitterOf } from '../../core/pair/members.ts'
+import { findHealthierMember } from '../../core/pair/members.ts'
 import {
   type Entries,
   HEAD,
-  type Head,
+  type HeadRecord,
   LEADER,
   type Leader,
   LIVE,
@@ -12,13 +12,13 @@ import {
   whyUnusable,
 } from '../../core/pair/records.ts'
 import { isSharedKey, sharedRows } from '../../core/pair/rows.ts'
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
 import type { PairNow, Role } from '../../core/state/features/pair.ts'
 import { metaOf, roundOf } from '../../core/state/initial.ts'
 import type { PairInput } from '../../core/state/types.ts'
 import type { SharedResult } from '../../ports/pair.ts'
-import { Debts } from './debts.ts'
+import { PendingOns } from './debts.ts'
 import type { PairParts } from './parts.ts'
 import { Replica } from './replica.ts'
 import { Roster } from './roster.ts'
@@ -34,11 +34,11 @@ export class Election {
   role: Role = 'follower'
   term: Term | undefined
   leader: Leader | undefined
-  head: Head | undefined
+  head: HeadRecord | undefined
   hasAsked = false
   readonly roster: Roster
   readonly replica: Replica
-  readonly debts: Debts
+  readonly debts: PendingOns
   readonly #parts: PairParts
   #lease: string | undefined
   /** The lease of a finished term. Its key blocks the other instances until the lease is revoked. */
@@ -46,9 +46,9 @@ export class Election {
   #trouble: string | undefined
   #storeLost: string | undefined
   /** The last time at which etcd showed a leader to follow, or confirmed this instance as leader. */
-  #ledMs: number
+  #leaderSeenMs: number
   /** The last time at which no other instance was better suited to lead. */
-  #fitMs: number
+  #bestCandidateMs: number
   #isInformed = false
   #awaitingTick: (() => void)[] = []
 
@@ -56,12 +56,12 @@ export class Election {
     this.#parts = parts
     this.roster = new Roster(parts)
     this.replica = new Replica(parts)
-    this.debts = new Debts(parts, {
+    this.debts = new PendingOns(parts, {
       isInformed: () => this.#isInformed,
       refresh: () => new Promise((resolve) => this.#awaitingTick.push(resolve)),
     })
-    this.#ledMs = this.#nowMs()
-    this.#fitMs = this.#ledMs
+    this.#leaderSeenMs = this.#nowMs()
+    this.#bestCandidateMs = this.#leaderSeenMs
   }
 
   /** The reason why etcd cannot be used. */
@@ -82,13 +82,13 @@ export class Election {
 
   begin(storeLost: string | undefined): void {
     this.#storeLost = storeLost
-    this.#ledMs = this.#nowMs()
+    this.#leaderSeenMs = this.#nowMs()
     this.#feed()
     this.debts.load()
   }
 
   async leave(): Promise<void> {
-    if (this.term !== undefined) this.replica.reach(this.term.count)
+    if (this.term !== undefined) this.replica.advanceTo(this.term.count)
     this.term?.end('The watchdog is stopping.')
     if (this.#lease !== undefined) await this.#parts.store.revoke(this.#lease)
   }
@@ -100,7 +100,7 @@ export class Election {
     this.hasAsked = true
     this.#trouble = done.ok ? undefined : done.sentence
     if (!done.ok) this.#isInformed = false
-    if (this.term !== undefined && this.trouble === undefined) this.#ledMs = this.#nowMs()
+    if (this.term !== undefined && this.trouble === undefined) this.#leaderSeenMs = this.#nowMs()
     this.#feedChanges()
     for (const resolve of awaiting) resolve()
   }
@@ -108,18 +108,18 @@ export class Election {
   /** Detaches the instance if it has seen no leader, including itself, for a whole lease. */
   watchLease(): void {
     const { leaseMs, name } = this.#parts.settings
-    if (this.role === 'detached' || this.#nowMs() - this.#ledMs < leaseMs) return
+    if (this.role === 'detached' || this.#nowMs() - this.#leaderSeenMs < leaseMs) return
     // If the last exchange succeeded, the process was suspended. It asks etcd again before it sends any notification.
     const wasSuspended = this.trouble === undefined && (this.term !== undefined || this.#isInformed)
-    this.#stepDown(`etcd has not confirmed its leadership for ${spell(leaseMs)}.`)
+    this.#stepDown(`etcd has not confirmed its leadership for ${durationText(leaseMs)}.`)
     if (wasSuspended) {
-      this.#ledMs = this.#nowMs()
+      this.#leaderSeenMs = this.#nowMs()
       return
     }
     this.leader = undefined
     this.replica.discard()
     this.#become('detached')
-    const sentence = `${name} has found no leader for ${spell(leaseMs)}. It keeps monitoring and alerting on its own, but will not switch anything off.`
+    const sentence = `${name} has found no leader for ${durationText(leaseMs)}. It keeps monitoring and alerting on its own, but will not switch anything off.`
     this.#parts.feed({ kind: 'noted', code: 'pair-detached', sentence })
   }
 
@@ -135,7 +135,7 @@ export class Election {
     this.leader = parseLeader(entries.get(LEADER))
     this.head = parseHead(entries.get(HEAD))
     const hasJoined = this.roster.take(entries, lease)
-    if (this.term === undefined) this.replica.hear(this.head, askedAt)
+    if (this.term === undefined) this.replica.syncClock(this.head, askedAt)
     this.roster.ahead = this.term === undefined ? this.replica.ahead(this.head) : undefined
     const done = await (this.term === undefined ? this.#follow(lease) : this.#lead(this.term, entries, hasJoined))
     return done.ok && this.#lease === lease ? this.roster.publish(entries, lease) : done
@@ -182,9 +182,9 @@ export class Election {
       if (!replica.trusts(newest)) return DONE
       this.#become('follower', { rows: replica.adopt(all.entries, newest).changes })
     }
-    replica.reach(head.count)
+    replica.advanceTo(head.count)
     this.#isInformed = true
-    this.#ledMs = this.#nowMs()
+    this.#leaderSeenMs = this.#nowMs()
     return DONE
   }
 
@@ -192,7 +192,10 @@ export class Election {
   #mayCampaign(): boolean {
     const { observer, leaseMs } = this.#parts.settings
     if (observer || roundOf(this.#parts.state()).stopping) return false
-    return fitterOf(this.roster.own(), this.roster.others()) === undefined || this.#nowMs() - this.#ledMs > leaseMs / 3
+    return (
+      findHealthierMember(this.roster.own(), this.roster.others()) === undefined ||
+      this.#nowMs() - this.#leaderSeenMs > leaseMs / 3
+    )
   }
 
   async #campaign(lease: string): Promise<SharedResult> {
@@ -229,13 +232,13 @@ export class Election {
     this.#storeLost = undefined
     this.#isInformed = false
     this.roster.ahead = undefined
-    this.#ledMs = this.#nowMs()
-    this.#fitMs = this.#ledMs
+    this.#leaderSeenMs = this.#nowMs()
+    this.#bestCandidateMs = this.#leaderSeenMs
     const { name, leaseMs } = settings
     const takeover = { name, leaseMs, from: parseHead(entries.get(HEAD))?.by, breadcrumbs: this.debts.release() }
     this.#become('leader', { rows, doubt, takeover })
     this.debts.assume()
-    term.keepUp()
+    term.replicatePending()
     return DONE
   }
 
@@ -244,12 +247,12 @@ export class Election {
       this.#lose('Its key in etcd is gone.')
       return DONE
     }
-    this.replica.reach(term.count)
+    this.replica.advanceTo(term.count)
     this.#catchUp(term)
     // A new instance needs a new head record to learn the shared time.
     if (hasJoined) void term.permit()
-    else term.keepUp()
-    await this.#giveWay(term)
+    else term.replicatePending()
+    await this.#yieldIfUnfit(term)
     return DONE
   }
 
@@ -265,13 +268,13 @@ export class Election {
   /**
    * Steps down if this leader cannot do its work, after giving the other instances time to run into the same problem.
    */
-  async #giveWay(term: Term): Promise<void> {
+  async #yieldIfUnfit(term: Term): Promise<void> {
     const { intervalMs, deviceCheckMs } = this.#parts.state().policy
     const own = this.roster.own()
-    const fitter = fitterOf(own, this.roster.others())
-    if (fitter === undefined) this.#fitMs = this.#nowMs()
+    const fitter = findHealthierMember(own, this.roster.others())
+    if (fitter === undefined) this.#bestCandidateMs = this.#nowMs()
     const patienceMs = 2 * Math.max(intervalMs, deviceCheckMs) + this.#parts.settings.leaseMs
-    if (fitter === undefined || this.#nowMs() - this.#fitMs < patienceMs) return
+    if (fitter === undefined || this.#nowMs() - this.#bestCandidateMs < patienceMs) return
     const problem = own.problems.find((each) => !fitter.problems.includes(each))
     if ((await term.permit()).ok) this.#stepDown(`It ${problem}, unlike ${fitter.name}.`)
   }
@@ -290,10 +293,10 @@ export class Election {
     this.#trouble = this.trouble
     this.term = undefined
     this.leader = undefined
-    this.#ledMs = this.#nowMs()
+    this.#leaderSeenMs = this.#nowMs()
     this.#spendLease()
     term.end(sentence)
-    this.replica.reach(term.count)
+    this.replica.advanceTo(term.count)
     this.#become('follower')
     this.debts.load()
     this.#parts.feed({ kind: 'noted', code: 'pair-stepped-down', sentence })

@@ -1,21 +1,21 @@
 import type { ObservedName } from '../../core/alert-catalog/table.ts'
-import type { Slice } from '../../core/decide.ts'
+import type { DecisionStep } from '../../core/decide.ts'
 import { decidePaired } from '../../core/pair/decide.ts'
 import { localInstant } from '../../core/pair/pair-time.ts'
 import { isShared, rowKey } from '../../core/pair/rows.ts'
-import { FLAPS, FLAPS_WITHIN_MS, isFlapping } from '../../core/pair/takeover.ts'
-import { spell } from '../../core/phrase.ts'
+import { FLAPPING_TAKEOVERS, FLAPPING_WINDOW_MS, isFlapping } from '../../core/pair/takeover.ts'
+import { durationText } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
 import type { Command } from '../../core/state/features/power.ts'
 import type { Decision, Input, State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
-import { type Leadership, type PairFace, type PairStatus, type Permit, TERM_OVER } from '../../ports/pair.ts'
+import { type Leadership, NO_LONGER_LEADER, type PairControl, type PairStatus, type Permit } from '../../ports/pair.ts'
 import { Election } from './election.ts'
 import { type PairParts, tickMsOf } from './parts.ts'
 import type { Term } from './term.ts'
 
 /** Exposes the leader election of one instance to the engine and the user interfaces. */
-export class Pair implements Leadership, PairFace {
+export class Pair implements Leadership, PairControl {
   readonly #parts: PairParts
   readonly #election: Election
   readonly #closing = new AbortController()
@@ -40,14 +40,14 @@ export class Pair implements Leadership, PairFace {
   async stop(signal: AbortSignal): Promise<void> {
     const { clock, settings, store } = this.#parts
     await this.term?.permit()
-    while (this.#election.debts.hurry() && !signal.aborted) await clock.sleep(tickMsOf(settings), signal)
+    while (this.#election.debts.expedite() && !signal.aborted) await clock.sleep(tickMsOf(settings), signal)
     this.#closing.abort()
     await this.#running
     await this.#election.leave()
     store.close()
   }
 
-  decide(state: State, input: Input, now: At, slice?: Slice): Decision {
+  decide(state: State, input: Input, now: At, slice?: DecisionStep): Decision {
     const decision = decidePaired(state, input, now, slice)
     const { term } = this
     if (term === undefined) return decision
@@ -110,7 +110,7 @@ export class Pair implements Leadership, PairFace {
       await Promise.race([this.permit(), clock.sleep(settings.leaseMs / 3, answered.signal)])
       answered.abort()
     }
-    return term !== undefined && term === this.term ? { ok: true } : TERM_OVER
+    return term !== undefined && term === this.term ? { ok: true } : NO_LONGER_LEADER
   }
 
   async #confirmOff(term: Term, { intent }: Command): Promise<void> {
@@ -147,7 +147,7 @@ export class Pair implements Leadership, PairFace {
         : `${settings.name} cannot use etcd, so it will not switch anything off. ${trouble}`
     this.#observe('WatchdogEtcdUnavailable', settings.name, unavailable)
     if (role !== 'leader' || trouble !== undefined) return
-    const flapping = `The leader has changed ${FLAPS} times within ${spell(FLAPS_WITHIN_MS)}.`
+    const flapping = `The leader has changed ${FLAPPING_TAKEOVERS} times within ${durationText(FLAPPING_WINDOW_MS)}.`
     this.#observe('WatchdogPairFlapping', '', isFlapping(state(), clock.now()) ? flapping : undefined)
     this.#observe('WatchdogPairDegraded', '', roster.degradation())
     this.#observe('WatchdogPairMismatch', '', roster.mismatch())

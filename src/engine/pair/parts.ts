@@ -1,20 +1,20 @@
-import type { Anchor } from '../../core/pair/pair-time.ts'
+import type { TimeAnchor } from '../../core/pair/pair-time.ts'
 import type { RowCheck, Rows } from '../../core/pair/rows.ts'
-import type { Sighting, VantagePolicy } from '../../core/state/features/pair.ts'
+import type { SharedVerdict, WitnessPolicy } from '../../core/state/features/pair.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Breadcrumbs } from '../../ports/journal.ts'
 import type { SharedStore } from '../../ports/pair.ts'
 import type { DeviceQueues } from '../device-queues.ts'
 
-export type PairSettings = VantagePolicy & {
+export type PairSettings = WitnessPolicy & {
   readonly name: string
   readonly observer: boolean
   readonly leaseMs: number
 }
 
 /** This instance's replication position, which survives a restart. */
-export type Position = { readonly count: number; readonly anchor: Anchor }
+export type Position = { readonly count: number; readonly anchor: TimeAnchor }
 
 /** The rows that every instance needs but that are not part of the core's state, namely the silences. */
 export interface SideRows {
@@ -37,7 +37,7 @@ export type PairParts = {
   readonly position: { load(): Position | undefined; save(position: Position): void }
   /** Describes this instance. `settings` holds a digest of each section of the current configuration. */
   readonly about: () => { version: string; url?: string; settings: Readonly<Record<string, string>> }
-  readonly measure: (host: string) => Omit<Sighting, 'verdict'>
+  readonly measure: (host: string) => Omit<SharedVerdict, 'verdict'>
   /** Called after the role has changed, and after the leader's rows were adopted. */
   readonly onChange: (what: 'role' | 'rows') => void
 }

@@ -1,5 +1,5 @@
-import { type Anchor, anchored, decodeRow, pairMsAt } from '../../core/pair/pair-time.ts'
-import { type Entries, HEAD, type Head, parseHead } from '../../core/pair/records.ts'
+import { decodeRow, pairMsAt, type TimeAnchor, updateAnchor } from '../../core/pair/pair-time.ts'
+import { type Entries, HEAD, type HeadRecord, parseHead } from '../../core/pair/records.ts'
 import { adoptRows } from '../../core/pair/rows.ts'
 import { count } from '../../core/phrase.ts'
 import type { Change } from '../../core/state/types.ts'
@@ -10,7 +10,7 @@ import type { PairParts, Position } from './parts.ts'
  * After a restore, the transaction counter jumps by this amount, which is far more than any other instance can be
  * ahead.
  */
-const AFTER_RESTORE = 1_000_000
+const RESTORE_COUNT_JUMP = 1_000_000
 
 /**
  * The starting state of a new leader. If `rows` is undefined, the leader keeps its own rows and writes them to etcd.
@@ -21,7 +21,7 @@ export type Inheritance = Position & { readonly rows?: readonly Change[]; readon
 export class Replica {
   readonly #parts: PairParts
   #count: number
-  #anchor: Anchor | undefined
+  #anchor: TimeAnchor | undefined
   #savedCount: number
   /** The rows that were last adopted. Undefined if the local rows may differ from them. */
   #adopted: { readonly entries: Entries; readonly rowsAt: number } | undefined
@@ -35,22 +35,22 @@ export class Replica {
     this.#anchor = position?.anchor
   }
 
-  get anchor(): Anchor | undefined {
+  get anchor(): TimeAnchor | undefined {
     return this.#anchor
   }
 
   /** Returns the local transaction count if it is ahead of etcd, and otherwise undefined. */
-  ahead(head: Head | undefined): number | undefined {
+  ahead(head: HeadRecord | undefined): number | undefined {
     return (head?.count ?? 0) < this.#count ? this.#count : undefined
   }
 
   /** Reports whether the rows that belong to this head are complete and not older than the local ones. */
-  trusts(head: Head | undefined): head is Head {
+  trusts(head: HeadRecord | undefined): head is HeadRecord {
     return head?.whole === true && head.count >= this.#count
   }
 
   /** Synchronizes the shared time with a head record that this follower requested at `askedAt`. */
-  hear(head: Head | undefined, askedAt: At): void {
+  syncClock(head: HeadRecord | undefined, askedAt: At): void {
     const now = this.#parts.clock.now()
     const last = this.#lastRead
     this.#lastRead = { count: head?.count ?? 0, askedAt }
@@ -59,12 +59,12 @@ export class Replica {
     const { leaseMs } = this.#parts.settings
     // The head's transaction may have been in flight for a while before it became readable.
     const maxAgeMs = sinceMs === undefined || sinceMs > leaseMs ? undefined : sinceMs + leaseMs / 3
-    const anchor = anchored(this.#anchor, head, now, maxAgeMs)
+    const anchor = updateAnchor(this.#anchor, head, now, maxAgeMs)
     if (anchor !== this.#anchor) this.#adopted = undefined
     this.#anchor = anchor
   }
 
-  isCurrent(head: Head): boolean {
+  isCurrent(head: HeadRecord): boolean {
     return this.#adopted?.rowsAt === head.rowsAt
   }
 
@@ -74,10 +74,13 @@ export class Replica {
   }
 
   /** Replaces the side rows, and returns the changes that replace the core's rows. */
-  adopt(entries: Entries, head: Head): { readonly changes: readonly Change[]; readonly unreadable: readonly string[] } {
+  adopt(
+    entries: Entries,
+    head: HeadRecord,
+  ): { readonly changes: readonly Change[]; readonly unreadable: readonly string[] } {
     const { clock, state, troubleWith, sideRows } = this.#parts
     const now = clock.now()
-    const anchor = anchored(this.#anchor, head, now, undefined)
+    const anchor = updateAnchor(this.#anchor, head, now, undefined)
     const before = anchor === this.#anchor ? this.#adopted?.entries : undefined
     const decode = (text: string) => decodeRow(text, anchor, now)
     this.#anchor = anchor
@@ -112,11 +115,11 @@ export class Replica {
     }
     if (this.#count === 0 && foundCount === 0) return { anchor, count: 0, doubt: storeLost }
     const doubt = `etcd was emptied, restored from a backup or left half filled, so ${this.#parts.settings.name} has filled it from its own copy, which may lack the last changes.`
-    return { anchor, count: Math.max(this.#count, foundCount) + AFTER_RESTORE, doubt }
+    return { anchor, count: Math.max(this.#count, foundCount) + RESTORE_COUNT_JUMP, doubt }
   }
 
   /** Records that the local rows include this transaction. */
-  reach(count: number): void {
+  advanceTo(count: number): void {
     this.#count = Math.max(this.#count, count)
     if (this.#count === this.#savedCount || this.#anchor === undefined) return
     this.#savedCount = this.#count

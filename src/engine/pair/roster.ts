@@ -1,14 +1,14 @@
-import { degradationOf, differencesOf, mismatchOf, problemsOf, sightingsOf } from '../../core/pair/members.ts'
+import { degradationOf, differencesOf, mismatchOf, problemsOf, sharedVerdictsOf } from '../../core/pair/members.ts'
 import {
   type Entries,
   MEMBERS,
   type Member,
+  type ProbeReportRecord,
   parseMember,
   parseReport,
   REPORTS,
-  type Report,
 } from '../../core/pair/records.ts'
-import type { PairNow, Role, Sightings } from '../../core/state/features/pair.ts'
+import type { PairNow, Role, SharedVerdicts } from '../../core/state/features/pair.ts'
 import { roundOf } from '../../core/state/initial.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { InstanceStatus, SharedResult } from '../../ports/pair.ts'
@@ -17,13 +17,13 @@ import { type PairParts, tickMsOf } from './parts.ts'
 /** The number of remembered instances is limited, because containers may get a new name at each start. */
 const MAX_KNOWN = 32
 
-type Other = {
+type OtherInstance = {
   readonly member: Member
   readonly firstAt: At
   readonly heardAt: At
   readonly report: string | undefined
   readonly reportedAt: At
-  readonly sightings: Sightings
+  readonly sightings: SharedVerdicts
 }
 
 /** Tracks the other instances and their observations, and publishes this instance's own records. */
@@ -32,11 +32,11 @@ export class Roster {
   ahead: number | undefined
   readonly #parts: PairParts
   /** The running instances, keyed by lease. A restarted instance appears twice until its old lease expires. */
-  #present = new Map<string, Other>()
+  #present = new Map<string, OtherInstance>()
   /** The newest record of each instance, keyed by name, including instances that have left. */
-  readonly #known = new Map<string, Other>()
+  readonly #known = new Map<string, OtherInstance>()
   #report:
-    | { readonly round: number; readonly graceFrom: At; readonly text: string; readonly hosts: Sightings }
+    | { readonly round: number; readonly graceFrom: At; readonly text: string; readonly hosts: SharedVerdicts }
     | undefined
 
   constructor(parts: PairParts) {
@@ -151,7 +151,7 @@ export class Roster {
     const { state, clock, measure } = this.#parts
     const { round, graceFrom } = roundOf(state())
     if (this.#report?.round !== round || this.#report.graceFrom !== graceFrom) {
-      const report: Report = { round, hosts: sightingsOf(state(), clock.now(), measure) }
+      const report: ProbeReportRecord = { round, hosts: sharedVerdictsOf(state(), clock.now(), measure) }
       this.#report = { ...report, graceFrom, text: JSON.stringify(report) }
     }
     return this.#report

@@ -1,5 +1,5 @@
-import { type Anchor, encodeRow, pairMsAt } from '../../core/pair/pair-time.ts'
-import { type Entries, FORMAT, HEAD, type Head, LEADER, parseHead } from '../../core/pair/records.ts'
+import { encodeRow, pairMsAt, type TimeAnchor } from '../../core/pair/pair-time.ts'
+import { type Entries, FORMAT, HEAD, type HeadRecord, LEADER, parseHead } from '../../core/pair/records.ts'
 import { nextBatch } from '../../core/pair/rows.ts'
 import { failure } from '../../core/result.ts'
 import type { Permit } from '../../ports/pair.ts'
@@ -8,7 +8,7 @@ import type { PairParts } from './parts.ts'
 export type TermStart = {
   /** The contents of etcd right after the election was won. */
   readonly entries: Entries
-  readonly anchor: Anchor
+  readonly anchor: TimeAnchor
   /** The transaction count from which the term continues. */
   readonly count: number
   /** False if etcd must be filled from this instance's rows. */
@@ -24,7 +24,7 @@ export type TermStart = {
  * applied after a later one.
  */
 export class Term {
-  readonly anchor: Anchor
+  readonly anchor: TimeAnchor
   /** The value of the leader key. */
   readonly key: string | undefined
   /** The count of the last transaction that etcd confirmed. */
@@ -38,7 +38,7 @@ export class Term {
   readonly #waiting = new Map<string, string | undefined>()
   /** The side rows as they were last queued. */
   #side: Map<string, string>
-  #asking: ((permit: Permit) => void)[] = []
+  #permitWaiters: ((permit: Permit) => void)[] = []
   #head: string | undefined
   #tried: number
   #rowsAt: number
@@ -79,7 +79,7 @@ export class Term {
    * Replicates the queued rows. It also writes at least once per lease, because followers read the time from the head,
    * and because that reveals a full etcd.
    */
-  keepUp(): void {
+  replicatePending(): void {
     this.#queueSideRows()
     const isDue = this.#parts.clock.now().monoMs - this.#writtenMs >= this.#parts.settings.leaseMs
     if (!this.#isCopying && (isDue || this.uncopied > 0 || this.trouble !== undefined)) void this.permit()
@@ -90,14 +90,14 @@ export class Term {
     if (this.#ended !== undefined) return Promise.resolve(this.#ended)
     this.#queueSideRows()
     return new Promise((resolve) => {
-      this.#asking.push(resolve)
+      this.#permitWaiters.push(resolve)
       if (!this.#isCopying) void this.#copy()
     })
   }
 
   end(sentence: string): void {
     this.#ended ??= failure('not-leader', sentence)
-    this.#answer(this.#asking.length, this.#ended)
+    this.#answer(this.#permitWaiters.length, this.#ended)
   }
 
   #queueSideRows(): void {
@@ -112,7 +112,7 @@ export class Term {
 
   async #copy(): Promise<void> {
     this.#isCopying = true
-    while (this.#asking.length > 0) await this.#transact()
+    while (this.#permitWaiters.length > 0) await this.#transact()
     this.#isCopying = false
   }
 
@@ -120,7 +120,7 @@ export class Term {
     const { store, clock } = this.#parts
     const batch = nextBatch(this.#waiting)
     const isAll = batch.length === this.#waiting.size
-    const served = isAll ? this.#asking.length : 0
+    const served = isAll ? this.#permitWaiters.length : 0
     const head = this.#nextHead(batch.length > 0, isAll)
     const text = JSON.stringify(head)
     const begunMs = clock.now().monoMs
@@ -131,12 +131,12 @@ export class Term {
     if (this.#ended !== undefined) return
     if (!done.ok) {
       this.#answer(
-        this.#asking.length,
+        this.#permitWaiters.length,
         failure('not-leader', `etcd has not confirmed that this instance is the leader. ${done.sentence}`),
       )
-      return this.#note(done.sentence)
+      return this.#setTrouble(done.sentence)
     }
-    if (!done.isWritten) return this.#takeRefusal(done.found)
+    if (!done.isWritten) return this.#handleConflict(done.found)
     this.#head = text
     this.count = head.count
     this.#whole = head.whole
@@ -144,10 +144,10 @@ export class Term {
     this.tookMs = clock.now().monoMs - begunMs
     for (const [path, row] of batch) if (this.#waiting.get(path) === row) this.#waiting.delete(path)
     this.#answer(served, { ok: true })
-    this.#note(undefined)
+    this.#setTrouble(undefined)
   }
 
-  #nextHead(hasRows: boolean, isAll: boolean): Head {
+  #nextHead(hasRows: boolean, isAll: boolean): HeadRecord {
     const now = this.#parts.clock.now()
     this.#tried += 1
     if (hasRows) this.#rowsAt = this.#tried
@@ -163,7 +163,7 @@ export class Term {
     }
   }
 
-  #takeRefusal(found: Entries): void {
+  #handleConflict(found: Entries): void {
     const count = parseHead(found.get(HEAD))?.count ?? 0
     if (found.get(LEADER) !== this.key) return this.#lose('Its lease has expired.')
     if (count <= this.count) return this.#lose('etcd has lost changes that it had confirmed.')
@@ -178,13 +178,13 @@ export class Term {
     this.end(sentence)
   }
 
-  #note(trouble: string | undefined): void {
+  #setTrouble(trouble: string | undefined): void {
     if (trouble === this.trouble) return
     this.trouble = trouble
     this.#start.onTrouble()
   }
 
   #answer(count: number, permit: Permit): void {
-    for (const resolve of this.#asking.splice(0, count)) resolve(permit)
+    for (const resolve of this.#permitWaiters.splice(0, count)) resolve(permit)
   }
 }

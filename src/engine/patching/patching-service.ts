@@ -15,9 +15,9 @@ import { count } from '../../core/phrase.ts'
 import type { Failure, Result } from '../../core/result.ts'
 import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { State } from '../../core/state/types.ts'
-import type { Actions, SnapshotWork } from '../../ports/actions.ts'
+import type { Actions, SnapshotActionRequest } from '../../ports/actions.ts'
 import type { ClusterWatch, RestorePoints } from '../../ports/cluster.ts'
-import type { GuestAnswer, GuestRequest, Patching } from '../../ports/patching.ts'
+import type { GuestRequest, PatchGuestResult, Patching } from '../../ports/patching.ts'
 import { RunLog, type RunLogParts } from './run-log.ts'
 
 export type PatchingParts = RunLogParts & {
@@ -29,7 +29,7 @@ export type PatchingParts = RunLogParts & {
 }
 
 /** A guest with its cluster. `own` lists the snapshots that patching has left on it, oldest first. */
-type Found = {
+type FoundGuest = {
   readonly cluster: string
   readonly guest: GuestModel
   readonly points: RestorePoints
@@ -58,7 +58,7 @@ export class PatchingService implements Patching {
     const models = this.#parts.watches().map((watch) => this.#modelOf(watch))
     if (models.length === 0) return refuse('No Proxmox cluster is configured: add `proxmox:` to the configuration.')
     const blind = models.find(({ trusted, sections }) => !trusted || sections.resources?.fresh !== true)
-    if (blind !== undefined) return noView(blind.cluster)
+    if (blind !== undefined) return noClusterDataFailure(blind.cluster)
     return { ok: true, hosts: inventoryOf(models, this.#parts.ownAddresses()) }
   }
 
@@ -66,7 +66,7 @@ export class PatchingService implements Patching {
     return this.log.report(report)
   }
 
-  async act(request: GuestRequest): Promise<GuestAnswer> {
+  async act(request: GuestRequest): Promise<PatchGuestResult> {
     const found = await this.#find(request)
     if (!found.ok) return found
     if (request.action === 'release' && found.own.length === 0) return { ok: true, sentence: 'No snapshot is left.' }
@@ -95,13 +95,13 @@ export class PatchingService implements Patching {
   }
 
   /** Finds a guest with a fresh poll, because it may have been migrated or locked since the inventory was read. */
-  async #find({ cluster, vmid }: GuestRequest): Promise<Result<Found>> {
+  async #find({ cluster, vmid }: GuestRequest): Promise<Result<FoundGuest>> {
     const matches = []
     for (const watch of this.#parts.watches()) {
       if (cluster !== undefined && watch.cluster !== cluster) continue
       await watch.refresh(['resources'])
       const model = this.#modelOf(watch)
-      if (!model.trusted) return noView(watch.cluster)
+      if (!model.trusted) return noClusterDataFailure(watch.cluster)
       const guest = model.guests.find((each) => each.vmid === vmid)
       const points = guest && watch.restorePoints?.(guest, this.#closed.signal)
       if (guest !== undefined && points !== undefined) matches.push({ cluster: watch.cluster, guest, points })
@@ -115,7 +115,7 @@ export class PatchingService implements Patching {
     return snapshots.ok ? { ok: true, ...match, own: ownSnapshots(snapshots.value) } : refuse(snapshots.sentence)
   }
 
-  async #protect(found: Found, maxBackupAgeMs: number): Promise<GuestAnswer> {
+  async #protect(found: FoundGuest, maxBackupAgeMs: number): Promise<PatchGuestResult> {
     const { guest, points, own } = found
     const { clock, ownAddresses } = this.#parts
     if (guest.running !== true)
@@ -156,7 +156,7 @@ export class PatchingService implements Patching {
     }
   }
 
-  async #rollBack(found: Found, snapshot: string): Promise<GuestAnswer> {
+  async #rollBack(found: FoundGuest, snapshot: string): Promise<PatchGuestResult> {
     const { guest, own } = found
     const { name } = guest
     if (!hasTag(guest, 'auto-rollback')) return refuse(`${name} does not have the tag auto-rollback.`)
@@ -168,7 +168,7 @@ export class PatchingService implements Patching {
     return result.outcome === 'done' ? { ok: true, sentence: `${name} was rolled back.` } : refuse(result.sentence)
   }
 
-  async #remove(found: Found, snapshots: readonly string[]): Promise<GuestAnswer> {
+  async #remove(found: FoundGuest, snapshots: readonly string[]): Promise<PatchGuestResult> {
     for (const snapshot of snapshots) {
       const { outcome, sentence } = await this.#change(found, { do: 'remove-snapshot', snapshot })
       if (outcome !== 'done') return refuse(`Snapshot ${snapshot} could not be removed: ${sentence}`)
@@ -176,13 +176,13 @@ export class PatchingService implements Patching {
     return { ok: true, sentence: `${count(snapshots.length, 'snapshot')} removed.` }
   }
 
-  #change({ cluster, guest: { type, vmid, node } }: Found, change: SnapshotWork): Promise<ActionResult> {
+  #change({ cluster, guest: { type, vmid, node } }: FoundGuest, change: SnapshotActionRequest): Promise<ActionResult> {
     const work = { ...change, type, vmid, node }
     return this.#parts.actions.perform({ purpose: 'patching', cluster, work }, this.#closed.signal)
   }
 }
 
-function noView(cluster: string): Failure {
+function noClusterDataFailure(cluster: string): Failure {
   return refuse(
     `The guests of cluster ${cluster} cannot be listed, because no node with quorum is responding. See \`proxmox-watchdog cluster\`.`,
   )

@@ -1,5 +1,5 @@
 import { type PatchReport, type PatchRun, summaryOf, withReport } from '../../core/patching/run.ts'
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import type { Result } from '../../core/result.ts'
 import type { Input } from '../../core/state/types.ts'
 import { elapsedMs } from '../../core/time.ts'
@@ -72,7 +72,7 @@ export class RunLog {
     if (next === undefined) return
     await clock.sleep(Math.max(0, leftMs(next)), signal)
     if (signal.aborted) return
-    const error = `Ansible has reported nothing for ${spell(MAX_QUIET_MS)}. It may be stuck or may have been killed.`
+    const error = `Ansible has reported nothing for ${durationText(MAX_QUIET_MS)}. It may be stuck or may have been killed.`
     this.report({ run: next.id, guests: [], ended: true, error })
   }
 }

@@ -1,24 +1,24 @@
 import { corroborate, historyWindow, type RebootWindow } from '../../core/reboots/corroborate.ts'
 import { betweenMs, firstLine, lastLine, parseLine } from '../../core/reboots/journal-line.ts'
 import type { BootRecord, Corroboration, RebootEvidence } from '../../core/reboots/types.ts'
-import type { JournalTails, NodeKey, SeenNode } from '../../ports/journal-tails.ts'
+import type { JournalTails, NodeKey, NodeObservation } from '../../ports/journal-tails.ts'
 import type { RebootWatchParts } from './parts.ts'
 import type { Boots } from './read-boots.ts'
 
 /** A newly detected boot, with the available data about the previous one. */
-export type Begun = NodeKey & {
+export type DetectedBoot = NodeKey & {
   readonly host?: string
   readonly bootId?: string
   readonly bootedMs: number
   readonly kernel?: string
   /** The last observation from the previous boot. Undefined if the node was never observed before. */
-  readonly before?: SeenNode
+  readonly before?: NodeObservation
   /** The other nodes of the cluster. */
   readonly peers: readonly string[]
 }
 
 /** The evidence for one reboot, ready to be classified. */
-export type Case = {
+export type RebootCase = {
   readonly evidence: RebootEvidence
   /** The start time of the following boot. */
   readonly atMs: number
@@ -37,7 +37,7 @@ const NETCONSOLE_AFTER_MS = 2_000
  * Collects the evidence for each reboot since the node was last seen, oldest first. Journal timestamps use the node's
  * clock, so they are measured relative to the first line of the current boot, whose time follows from the uptime.
  */
-export function casesOf(parts: RebootWatchParts, begun: Begun, boots: Boots | undefined): readonly Case[] {
+export function casesOf(parts: RebootWatchParts, begun: DetectedBoot, boots: Boots | undefined): readonly RebootCase[] {
   const { before, bootedMs } = begun
   const origin = firstLine(boots?.current ?? [])
   const absolute = (lines: readonly string[], find: typeof lastLine): number | undefined => {
@@ -82,10 +82,10 @@ type Reboot = {
  */
 function caseOf(
   parts: RebootWatchParts,
-  begun: Begun,
+  begun: DetectedBoot,
   { lines, endMs, atMs, next }: Reboot,
   { first, last }: { readonly first: boolean; readonly last: boolean },
-): Case {
+): RebootCase {
   const { node, before, kernel, bootId } = begun
   const seenMs = first ? before?.seenMs : undefined
   // A journal that ends long before the node was last seen belongs to an older boot. The boot in between is missing
@@ -107,7 +107,7 @@ function caseOf(
       ...(next.length === 0 ? {} : { current: { lines: next, endMissing: true } }),
       ...(copied.length === 0 ? {} : { copy: { lines: copied, endMissing: true } }),
       also: {
-        ...seenByOthers(parts, begun, window),
+        ...externalEvidence(parts, begun, window),
         ...(first && before?.haActive !== undefined ? { haActive: before.haActive } : {}),
         kernels,
       },
@@ -115,7 +115,7 @@ function caseOf(
   }
 }
 
-function seenByOthers(parts: RebootWatchParts, begun: Begun, window: RebootWindow): Corroboration {
+function externalEvidence(parts: RebootWatchParts, begun: DetectedBoot, window: RebootWindow): Corroboration {
   const { tails, history, clock, also } = parts
   const { host } = begun
   const peers = peerLines(tails, begun, window, clock.now().wallMs)

@@ -5,13 +5,13 @@ import type { NodeKey } from '../../ports/journal-tails.ts'
 import type { RebootReporting } from './parts.ts'
 
 /** The longest time from a warning to the reset. A lost lock leads to a reset within about 80 s. */
-const OVER_MS = 150_000
+const WARNING_TIMEOUT_MS = 150_000
 
 /**
  * Detects imminent fencing and clean shutdowns in a running node's journal. Each condition is reported once when it
  * starts and once when it ends.
  */
-export class FenceSigns {
+export class FenceDetector {
   readonly #node: NodeKey
   readonly #clock: Clock
   readonly #reporting: RebootReporting
@@ -63,12 +63,12 @@ export class FenceSigns {
 
   /** Clears the fencing warning once it has timed out. */
   tick(): void {
-    if (this.#since === undefined || elapsedMs(this.#since, this.#clock.now()) <= OVER_MS) return
+    if (this.#since === undefined || elapsedMs(this.#since, this.#clock.now()) <= WARNING_TIMEOUT_MS) return
     this.#end(`${this.#node.node}: its watchdog did not reset it.`)
   }
 
   /** Records that the node has rebooted, which ends any pending warning. */
-  began(): void {
+  noteReboot(): void {
     this.#stop = undefined
     this.#end(`${this.#node.node} was reset.`)
   }

@@ -1,8 +1,8 @@
 import { classifyReboot } from '../../core/reboots/classify.ts'
 import { elapsedMs } from '../../core/time.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
-import type { JudgedReboot, SeenNode } from '../../ports/journal-tails.ts'
-import { type Begun, casesOf } from './evidence.ts'
+import type { NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
+import { casesOf, type DetectedBoot } from './evidence.ts'
 import type { RebootWatchParts } from './parts.ts'
 import { type Boots, readBoots } from './read-boots.ts'
 
@@ -10,9 +10,9 @@ import { type Boots, readBoots } from './read-boots.ts'
 const RETRY_MS = 15_000
 const UNKNOWN_GAP_S = 900
 
-export type Inquiry = {
+export type RebootInvestigation = {
   /** Returns the boot data. It is called before each attempt, because more may be known by then. */
-  readonly begun: () => Begun
+  readonly begun: () => DetectedBoot
   /** Undefined if reading journals is not allowed. */
   readonly watch: ClusterWatch | undefined
   /** The offset of the node's clock from the watchdog's clock. */
@@ -25,11 +25,11 @@ export type Inquiry = {
  * Determines the cause of each reboot, oldest first. Without a journal it uses the other evidence. Returns undefined if
  * `signal` aborts.
  */
-export async function inquire(
+export async function investigateReboots(
   parts: RebootWatchParts,
-  inquiry: Inquiry,
+  inquiry: RebootInvestigation,
   signal: AbortSignal,
-): Promise<readonly JudgedReboot[] | undefined> {
+): Promise<readonly RebootRecord[] | undefined> {
   const boots = inquiry.watch === undefined ? undefined : await boundariesOf(parts, inquiry, inquiry.watch, signal)
   if (signal.aborted) return undefined
   const begun = inquiry.begun()
@@ -41,7 +41,7 @@ export async function inquire(
 
 async function boundariesOf(
   { clock, log }: RebootWatchParts,
-  { begun, skewS, patienceMs }: Inquiry,
+  { begun, skewS, patienceMs }: RebootInvestigation,
   watch: ClusterWatch,
   signal: AbortSignal,
 ): Promise<Boots | undefined> {
@@ -67,6 +67,6 @@ async function boundariesOf(
   }
 }
 
-function gapS(bootedMs: number, before: SeenNode | undefined): number {
+function gapS(bootedMs: number, before: NodeObservation | undefined): number {
   return before === undefined ? UNKNOWN_GAP_S : Math.max(0, Math.ceil((bootedMs - before.seenMs) / 1000))
 }

@@ -30,7 +30,7 @@ export type FollowerParts = {
 const FIRST_LINES = 300
 const MAX_BYTES = 512 * 1024
 /** The retry delay if the privilege is missing, since it may be granted later. */
-const REFUSED_MS = 600_000
+const FORBIDDEN_RETRY_MS = 600_000
 /** Lines older than this are not treated as current. */
 const LIVE_MS = 60_000
 /** After this many rejections, the cursor is assumed to be invalid. */
@@ -65,13 +65,13 @@ export class JournalFollower {
   async #run(): Promise<void> {
     const { clock, followMs, answers } = this.#parts
     while (!this.#closing.signal.aborted) {
-      const pauseMs = answers() ? await this.#look() : followMs
+      const pauseMs = answers() ? await this.#poll() : followMs
       await clock.sleep(pauseMs, this.#closing.signal)
     }
   }
 
   /** Polls the journal once and returns the delay until the next poll. */
-  async #look(): Promise<number> {
+  async #poll(): Promise<number> {
     const { watch, followMs } = this.#parts
     const query: JournalQuery =
       this.#cursor === undefined
@@ -82,11 +82,11 @@ export class JournalFollower {
     if (outcome.ok) {
       this.#failures = 0
       this.#logged = undefined
-      this.#take(outcome.value)
+      this.#processLines(outcome.value)
       return followMs
     }
     this.#logOnce(outcome.code, outcome.sentence)
-    if (outcome.code === 'forbidden' || outcome.code === 'not-supported') return REFUSED_MS
+    if (outcome.code === 'forbidden' || outcome.code === 'not-supported') return FORBIDDEN_RETRY_MS
     this.#failures += 1
     if (this.#failures >= MAX_FAILURES && isAboutTheQuery(outcome.code)) this.#cursor = undefined
     return followMs
@@ -98,7 +98,7 @@ export class JournalFollower {
     this.#parts.log?.('warn', `Cannot copy the journal of ${this.#node.node}: ${sentence}`)
   }
 
-  #take(part: JournalPart): void {
+  #processLines(part: JournalPart): void {
     const { tails, clock, live, followed } = this.#parts
     const boots = splitBoots(part.lines.map(plainLine))
     const newest = boots.at(-1) ?? []

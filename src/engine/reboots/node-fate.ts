@@ -4,51 +4,51 @@ import { departuresIn } from '../../core/reboots/departures.ts'
 import { liveSigns } from '../../core/reboots/live.ts'
 import { severityOf } from '../../core/reboots/weight.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
-import type { JudgedReboot, NodeKey, SeenNode } from '../../ports/journal-tails.ts'
-import type { Begun } from './evidence.ts'
-import { FenceSigns } from './fence-signs.ts'
-import { inquire } from './inquiry.ts'
+import type { NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
+import type { DetectedBoot } from './evidence.ts'
+import { FenceDetector } from './fence-signs.ts'
+import { investigateReboots } from './inquiry.ts'
 import { JournalFollower } from './journal-follower.ts'
-import { FOLLOW_MS, type RebootWatchParts, type WatchedCluster } from './parts.ts'
+import { FOLLOW_MS, type RebootWatchCluster, type RebootWatchParts } from './parts.ts'
 
 /** A node that has not responded for this long counts as unreachable, and its journal is not polled. */
-const AWAY_MS = 60_000
+const UNREACHABLE_AFTER_MS = 60_000
 /** How long to keep retrying the journal of a node that has come back. */
-const PATIENCE_MS = 600_000
+const JOURNAL_WAIT_MS = 600_000
 
 /** A newly detected boot whose cause has not been recorded yet. */
-type Beginning = { readonly seen: SeenNode; readonly peers: readonly string[] }
+type UnexplainedBoot = { readonly seen: NodeObservation; readonly peers: readonly string[] }
 
 /** Receives the corosync node IDs of the members that left and joined. */
-export type Moved = (left: readonly number[], joined: readonly number[]) => void
+export type MembershipListener = (left: readonly number[], joined: readonly number[]) => void
 
 /** Tracks one node, detects its reboots and determines their cause. */
-export class NodeFate {
+export class NodeRebootTracker {
   readonly key: NodeKey
-  readonly #cluster: WatchedCluster
+  readonly #cluster: RebootWatchCluster
   readonly #parts: RebootWatchParts
   readonly #closing = new AbortController()
-  readonly #fence: FenceSigns
+  readonly #fence: FenceDetector
   readonly #follower: JournalFollower
   /** Called with the IDs of the members that this node's corosync saw leave and join. */
-  readonly #moved: Moved
+  readonly #moved: MembershipListener
   #leaving: readonly number[] = []
   /** The last observation from a boot whose cause has been recorded. */
-  #seen: SeenNode | undefined
+  #seen: NodeObservation | undefined
   #seenAt: At | undefined
   #skewS = 0
-  #beginning: Beginning | undefined
+  #unexplainedBoot: UnexplainedBoot | undefined
   #inquiring: Promise<void> | undefined
   #asked: Promise<void> | undefined
 
-  constructor(key: NodeKey, cluster: WatchedCluster, parts: RebootWatchParts, moved: Moved) {
+  constructor(key: NodeKey, cluster: RebootWatchCluster, parts: RebootWatchParts, moved: MembershipListener) {
     const { clock, tails, reporting, followMs = FOLLOW_MS } = parts
     this.key = key
     this.#cluster = cluster
     this.#parts = parts
     this.#moved = moved
     this.#seen = tails.seen(key)
-    this.#fence = new FenceSigns(key, clock, reporting, () => this.host)
+    this.#fence = new FenceDetector(key, clock, reporting, () => this.host)
     const cursor = this.#seen?.cursor
     this.#follower = new JournalFollower(key, {
       clock,
@@ -58,7 +58,7 @@ export class NodeFate {
       cursor,
       answers: () => this.answers,
       followed: (reached, bootId) => this.#followed(reached, bootId),
-      live: (lines) => this.#hear(lines),
+      live: (lines) => this.#onLiveLines(lines),
       newLines: (lines) => parts.newLines?.(key, lines),
       log: parts.log,
     })
@@ -70,7 +70,7 @@ export class NodeFate {
 
   /** True if the node has responded recently. */
   get answers(): boolean {
-    return this.#seenAt !== undefined && elapsedMs(this.#seenAt, this.#parts.clock.now()) <= AWAY_MS
+    return this.#seenAt !== undefined && elapsedMs(this.#seenAt, this.#parts.clock.now()) <= UNREACHABLE_AFTER_MS
   }
 
   start(): void {
@@ -89,20 +89,20 @@ export class NodeFate {
   /** Checks for a reboot. Call it after each change of the views. */
   look(views: ClusterViews): void {
     const own = views.views[this.key.node]?.own
-    const seen = sightOf(this.key, views.views[this.key.node])
+    const seen = observationOf(this.key, views.views[this.key.node])
     if (own === undefined || seen === undefined || own.at === this.#seenAt) return
     const { clockS, clockOursS } = own.value
     if (clockS !== undefined && clockOursS !== undefined) this.#skewS = clockS - clockOursS
-    const before = this.#beginning?.seen ?? this.#seen
+    const before = this.#unexplainedBoot?.seen ?? this.#seen
     const passedMs =
       this.#seenAt === undefined
         ? Math.max(0, seen.seenMs - (before?.seenMs ?? seen.seenMs))
         : elapsedMs(this.#seenAt, own.at)
     this.#seenAt = own.at
-    if (before === undefined || !isAnotherBoot(before, seen, passedMs)) return this.#goesOn(seen, before)
+    if (before === undefined || !isAnotherBoot(before, seen, passedMs)) return this.#updateSameBoot(seen, before)
     const peers = Object.keys(views.views).filter((node) => node !== this.key.node)
-    this.#fence.began()
-    this.#beginning = { seen, peers }
+    this.#fence.noteReboot()
+    this.#unexplainedBoot = { seen, peers }
     this.#inquiring ??= this.#inquireUntilDone().finally(() => {
       this.#inquiring = undefined
     })
@@ -126,12 +126,12 @@ export class NodeFate {
    * Analyzes the most recent reboot if that has not been done yet. This is needed for a node that was never seen
    * before, and reports no event.
    */
-  know(): Promise<void> {
+  analyzeLatestReboot(): Promise<void> {
     if (this.#inquiring !== undefined) return this.#inquiring
     const seen = this.#seen
     const newest = this.#parts.tails.judged(this.key, 1)[0]
     if (seen === undefined || !this.answers || (newest !== undefined && ledTo(newest, seen))) return Promise.resolve()
-    this.#asked ??= this.#inquire(() => this.#begun({ seen, peers: [] }), 0)
+    this.#asked ??= this.#inquire(() => this.#detectedBoot({ seen, peers: [] }), 0)
       .then((reboots) => {
         for (const reboot of reboots) this.#parts.tails.judge(reboot)
       })
@@ -141,26 +141,26 @@ export class NodeFate {
     return this.#asked
   }
 
-  #hear(lines: readonly string[]): void {
+  #onLiveLines(lines: readonly string[]): void {
     this.#fence.take(liveSigns(this.key.node, lines), this.#seen?.haActive)
     const { left, joined, pending } = departuresIn(lines, this.#leaving)
     this.#leaving = pending
     if (left.length + joined.length > 0) this.#moved(left, joined)
   }
 
-  #goesOn(seen: SeenNode, before: SeenNode | undefined): void {
+  #updateSameBoot(seen: NodeObservation, before: NodeObservation | undefined): void {
     const bootId = seen.bootId ?? before?.bootId
     const bootedMs = before?.bootedMs ?? seen.bootedMs
     const known = { ...seen, bootedMs, ...(bootId === undefined ? {} : { bootId }) }
-    if (this.#beginning !== undefined) {
-      this.#beginning = { ...this.#beginning, seen: known }
+    if (this.#unexplainedBoot !== undefined) {
+      this.#unexplainedBoot = { ...this.#unexplainedBoot, seen: known }
       return
     }
     const cursor = before?.cursor
     this.#keep({ ...known, ...(cursor === undefined ? {} : { cursor }) })
   }
 
-  #keep(seen: SeenNode): void {
+  #keep(seen: NodeObservation): void {
     this.#seen = seen
     this.#parts.tails.see(seen)
   }
@@ -170,7 +170,7 @@ export class NodeFate {
     // The cursor does not advance into a boot whose cause is not recorded yet, because a restarted watchdog must still
     // find the end of the previous boot.
     if (seen === undefined || (bootId !== undefined && seen.bootId !== undefined && bootId !== seen.bootId)) return
-    if (this.#beginning !== undefined) return
+    if (this.#unexplainedBoot !== undefined) return
     this.#keep({ ...seen, cursor, ...(bootId === undefined ? {} : { bootId }) })
   }
 
@@ -179,22 +179,22 @@ export class NodeFate {
    * contains both reboots.
    */
   async #inquireUntilDone(): Promise<void> {
-    while (this.#beginning !== undefined && !this.#closing.signal.aborted) {
-      const { bootedMs } = this.#beginning.seen
-      const current = () => this.#beginning?.seen.bootedMs === bootedMs
-      const begun = this.#begun(this.#beginning)
+    while (this.#unexplainedBoot !== undefined && !this.#closing.signal.aborted) {
+      const { bootedMs } = this.#unexplainedBoot.seen
+      const current = () => this.#unexplainedBoot?.seen.bootedMs === bootedMs
+      const begun = this.#detectedBoot(this.#unexplainedBoot)
       const reboots = await this.#inquire(
-        () => (current() ? this.#begun(this.#beginning as Beginning) : begun),
-        PATIENCE_MS,
+        () => (current() ? this.#detectedBoot(this.#unexplainedBoot as UnexplainedBoot) : begun),
+        JOURNAL_WAIT_MS,
       )
       if (this.#closing.signal.aborted || !current()) continue
       this.#settle(reboots)
     }
   }
 
-  #settle(reboots: readonly JudgedReboot[]): void {
-    const { seen } = this.#beginning as Beginning
-    this.#beginning = undefined
+  #settle(reboots: readonly RebootRecord[]): void {
+    const { seen } = this.#unexplainedBoot as UnexplainedBoot
+    this.#unexplainedBoot = undefined
     for (const reboot of reboots) this.#parts.tails.judge(reboot)
     // The observation is stored in the same transaction as the verdicts, so that each reboot is reported once.
     this.#keep(seen)
@@ -206,14 +206,14 @@ export class NodeFate {
     }
   }
 
-  async #inquire(begun: () => Begun, patienceMs: number): Promise<readonly JudgedReboot[]> {
+  async #inquire(begun: () => DetectedBoot, patienceMs: number): Promise<readonly RebootRecord[]> {
     const { watch, journals } = this.#cluster
     const inquiry = { begun, watch: journals ? watch : undefined, skewS: this.#skewS, patienceMs }
-    return (await inquire(this.#parts, inquiry, this.#closing.signal)) ?? []
+    return (await investigateReboots(this.#parts, inquiry, this.#closing.signal)) ?? []
   }
 
-  #begun({ seen, peers }: Beginning): Begun {
-    const before = this.#beginning === undefined ? undefined : this.#seen
+  #detectedBoot({ seen, peers }: UnexplainedBoot): DetectedBoot {
+    const before = this.#unexplainedBoot === undefined ? undefined : this.#seen
     const { host } = this
     return {
       ...this.key,
@@ -228,7 +228,7 @@ export class NodeFate {
 }
 
 /** Extracts the boot data from a node's own view. Returns undefined if the node has not reported its status yet. */
-function sightOf(key: NodeKey, view: NodeView | undefined): SeenNode | undefined {
+function observationOf(key: NodeKey, view: NodeView | undefined): NodeObservation | undefined {
   const own = view?.own
   if (view === undefined || own === undefined) return undefined
   const { uptimeS, kernel, bootId } = own.value
@@ -258,7 +258,7 @@ function isActive({ state, watchdog }: Lrm): boolean {
 const SAME_BOOT_MS = 60_000
 
 /** Reports whether this reboot started the observed boot. */
-function ledTo(reboot: JudgedReboot, seen: SeenNode): boolean {
+function ledTo(reboot: RebootRecord, seen: NodeObservation): boolean {
   if (reboot.bootId !== undefined && seen.bootId !== undefined) return reboot.bootId === seen.bootId
   return Math.abs(reboot.atMs - seen.bootedMs) <= SAME_BOOT_MS
 }

@@ -8,7 +8,7 @@ import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
 
 /** A cluster whose node reboots are analyzed. */
-export type WatchedCluster = {
+export type RebootWatchCluster = {
   readonly watch: ClusterWatch
   /** Whether journals may be read and stored. The token needs Sys.Syslog for that. */
   readonly journals: boolean
@@ -18,7 +18,7 @@ export type WatchedCluster = {
 
 export type RebootWatchParts = {
   readonly clock: Clock
-  readonly clusters: readonly WatchedCluster[]
+  readonly clusters: readonly RebootWatchCluster[]
   readonly tails: JournalTails
   readonly reporting: RebootReporting
   /** Returns all events in a window of the watchdog's wall clock, oldest first. */
@@ -36,7 +36,7 @@ export type RebootWatchParts = {
 }
 
 /** A reboot whose cause has just been determined. */
-export type Rebooted = NodeKey & {
+export type RebootReport = NodeKey & {
   readonly host?: string
   readonly verdict: RebootVerdict
   readonly severity: Severity
@@ -47,9 +47,9 @@ export type Rebooted = NodeKey & {
 /** The callbacks for reboot events. They are called synchronously and must not throw. */
 export type RebootReporting = {
   /** Called once for each reboot. */
-  readonly rebooted: (reboot: Rebooted) => void
+  readonly rebooted: (reboot: RebootReport) => void
   /** Called once at startup with the last reboot that a previous process recorded. */
-  readonly remembered?: (reboot: NodeKey & Pick<Rebooted, 'verdict' | 'atMs'>) => void
+  readonly remembered?: (reboot: NodeKey & Pick<RebootReport, 'verdict' | 'atMs'>) => void
   /** Called when a node's watchdog is about to reset it, when that danger has passed, and after each start. */
   readonly fence: (node: NodeKey, host: string | undefined, holds: boolean, sentence: string) => void
   /** Called when a node is shutting down cleanly, according to its journal or to a guess. */

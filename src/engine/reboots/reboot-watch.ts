@@ -1,6 +1,6 @@
 import type { RebootsAnswer } from '../../ports/reboots.ts'
-import { NodeFate } from './node-fate.ts'
-import type { RebootWatchParts, WatchedCluster } from './parts.ts'
+import { NodeRebootTracker } from './node-fate.ts'
+import type { RebootWatchCluster, RebootWatchParts } from './parts.ts'
 
 const FLUSH_MS = 10_000
 const TICK_MS = 10_000
@@ -14,7 +14,7 @@ const MAX_REBOOTS = 50
  */
 export class RebootWatch {
   readonly #parts: RebootWatchParts
-  readonly #fates = new Map<string, NodeFate>()
+  readonly #trackers = new Map<string, NodeRebootTracker>()
   readonly #closing = new AbortController()
   #unsubscribe: readonly (() => void)[] = []
   #running: Promise<unknown> = Promise.resolve()
@@ -25,17 +25,17 @@ export class RebootWatch {
 
   start(): void {
     this.#unsubscribe = this.#parts.clusters.map((cluster) => {
-      this.#look(cluster)
-      return cluster.watch.subscribe(() => this.#look(cluster))
+      this.#checkCluster(cluster)
+      return cluster.watch.subscribe(() => this.#checkCluster(cluster))
     })
-    this.#running = Promise.all([this.#flushes(), this.#ticks()])
+    this.#running = Promise.all([this.#flushLoop(), this.#tickLoop()])
   }
 
   /** Stops all work and flushes the collected data to disk, if the disk is writable. */
   async stop(): Promise<void> {
     for (const end of this.#unsubscribe) end()
     this.#closing.abort()
-    await Promise.all([...this.#fates.values()].map((fate) => fate.close()))
+    await Promise.all([...this.#trackers.values()].map((fate) => fate.close()))
     await this.#running
     while (this.#parts.tails.flush().more === true);
   }
@@ -48,22 +48,22 @@ export class RebootWatch {
     const found = this.#find(node)
     if (typeof found === 'string') return { ok: false, code: 'no-such-node', sentence: found }
     const { key, host } = found
-    await this.#patiently(found.know())
+    await this.#waitWithTimeout(found.analyzeLatestReboot())
     const all = this.#parts.tails.judged(key, MAX_REBOOTS).map((each, index) => ({ ...each, boot: -1 - index }))
     const reboots = boot === undefined ? all : all.filter((each) => each.boot === boot)
     if (boot !== undefined && reboots.length === 0) return noSuchBoot(key.node, all.length, found.answers)
     return { ok: true, cluster: key.cluster, node: key.node, host, reboots }
   }
 
-  async #patiently(knowing: Promise<void>): Promise<void> {
+  async #waitWithTimeout(knowing: Promise<void>): Promise<void> {
     const answered = new AbortController()
     const signal = AbortSignal.any([answered.signal, this.#closing.signal])
     await Promise.race([knowing, this.#parts.clock.sleep(ANSWER_MS, signal)])
     answered.abort()
   }
 
-  #find(name: string): NodeFate | string {
-    const fates = [...this.#fates.values()]
+  #find(name: string): NodeRebootTracker | string {
+    const fates = [...this.#trackers.values()]
     const byPath = fates.find(({ key }) => `${key.cluster}/${key.node}` === name)
     if (byPath !== undefined) return byPath
     const found = fates.filter(({ key, host }) => key.node === name || host === name)
@@ -77,33 +77,33 @@ export class RebootWatch {
     return `No node of a Proxmox cluster is called ${name}. Seen so far: ${fates.map(({ key }) => key.node).join(', ')}.`
   }
 
-  #look(cluster: WatchedCluster): void {
+  #checkCluster(cluster: RebootWatchCluster): void {
     const views = cluster.watch.views()
     for (const node of Object.keys(views.views)) {
       const key = { cluster: views.cluster, node }
       const id = JSON.stringify([key.cluster, key.node])
-      const known = this.#fates.get(id)
+      const known = this.#trackers.get(id)
       const fate =
-        known ?? new NodeFate(key, cluster, this.#parts, (left, joined) => this.#moved(cluster, left, joined))
-      this.#fates.set(id, fate)
+        known ?? new NodeRebootTracker(key, cluster, this.#parts, (left, joined) => this.#moved(cluster, left, joined))
+      this.#trackers.set(id, fate)
       fate.look(views)
       if (known === undefined) fate.start()
     }
   }
 
   /** Maps corosync node IDs to nodes by using the views, and notifies those nodes' trackers. */
-  #moved({ watch }: WatchedCluster, left: readonly number[], joined: readonly number[]): void {
+  #moved({ watch }: RebootWatchCluster, left: readonly number[], joined: readonly number[]): void {
     const { cluster, views } = watch.views()
     const members = Object.values(views).flatMap(({ status }) => status?.value.members ?? [])
     const fatesOf = (ids: readonly number[]) => {
       const names = new Set(members.filter(({ nodeId }) => ids.includes(nodeId)).map(({ name }) => name))
-      return [...this.#fates.values()].filter(({ key }) => key.cluster === cluster && names.has(key.node))
+      return [...this.#trackers.values()].filter(({ key }) => key.cluster === cluster && names.has(key.node))
     }
     for (const fate of fatesOf(left)) fate.left()
     for (const fate of fatesOf(joined)) fate.joined()
   }
 
-  async #flushes(): Promise<void> {
+  async #flushLoop(): Promise<void> {
     const { clock, tails } = this.#parts
     while (!this.#closing.signal.aborted) {
       await clock.sleep(FLUSH_MS, this.#closing.signal)
@@ -112,11 +112,11 @@ export class RebootWatch {
     }
   }
 
-  async #ticks(): Promise<void> {
+  async #tickLoop(): Promise<void> {
     while (!this.#closing.signal.aborted) {
       await this.#parts.clock.sleep(TICK_MS, this.#closing.signal)
       if (this.#closing.signal.aborted) return
-      for (const fate of this.#fates.values()) fate.tick()
+      for (const fate of this.#trackers.values()) fate.tick()
     }
   }
 }

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
-import type { Incident, Incoming } from '../../core/alert-catalog/types.ts'
+import type { InboxItem, Incident } from '../../core/alert-catalog/types.ts'
 import type { AlertPolicy } from '../../core/alerts/policy.ts'
 import { AlertPath } from '../alerting/alert-path.ts'
 import type { AlertObservation, AlertPathParts } from '../alerting/parts.ts'
@@ -75,7 +75,7 @@ export class AlertBench {
   }
 
   /** Submits alerts and lets their immediate effects run. */
-  async take(...incoming: Incoming[]): Promise<void> {
+  async take(...incoming: InboxItem[]): Promise<void> {
     await this.path.accept(incoming)
     await this.clock.pass(1)
   }

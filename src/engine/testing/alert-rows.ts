@@ -8,16 +8,16 @@ import type {
   TimelineEntry,
 } from '../../core/alert-catalog/types.ts'
 import { ALERT_SEVERITIES } from '../../core/alert-catalog/types.ts'
-import type { AlertRows, InboxRow, KeptKind, MaxAhead, ShownMessage } from '../../ports/alert-store.ts'
+import type { AlertRows, DueTimeLimits, InboxRow, PostedMessage, RecordKind } from '../../ports/alert-store.ts'
 import { find, first, least, MemoryTable, UndoLog, where } from './alert-tables.ts'
 import { shifted } from './alert-times.ts'
 
-type Placed = AlertEvent & { readonly id: number; readonly of: number }
-type OfReceiver = Placed & { readonly receiver: string }
-type OfChannel = Placed & { readonly channel: string; readonly sentBy?: number }
+type StoredAlertEvent = AlertEvent & { readonly id: number; readonly of: number }
+type ReceiverEventRow = StoredAlertEvent & { readonly receiver: string }
+type ChannelEventRow = StoredAlertEvent & { readonly channel: string; readonly sentBy?: number }
 type Line = TimelineEntry & { readonly id: number }
-type Shown = ShownMessage & { readonly id: number; readonly channel: string }
-type Kept = { readonly id: number; readonly kind: KeptKind; readonly key: string; readonly value: string }
+type MessageRow = PostedMessage & { readonly id: number; readonly channel: string }
+type KeyValueRow = { readonly id: number; readonly kind: RecordKind; readonly key: string; readonly value: string }
 
 /**
  * A simple in-memory implementation of the alert tables. Tests use it as a fake and as a reference for the SQLite
@@ -31,11 +31,11 @@ export class MemoryAlertRows implements AlertRows {
   readonly silenceRows = new MemoryTable<Silence>(this.log)
   readonly held = new MemoryTable<HeldEvent>(this.log)
   readonly notifications = new MemoryTable<Notification>(this.log)
-  readonly notified = new MemoryTable<OfReceiver>(this.log)
+  readonly notified = new MemoryTable<ReceiverEventRow>(this.log)
   readonly deliveryRows = new MemoryTable<Delivery>(this.log)
-  readonly delivered = new MemoryTable<OfChannel>(this.log)
-  readonly messages = new MemoryTable<Shown>(this.log)
-  readonly keptRows = new MemoryTable<Kept>(this.log)
+  readonly delivered = new MemoryTable<ChannelEventRow>(this.log)
+  readonly messages = new MemoryTable<MessageRow>(this.log)
+  readonly keptRows = new MemoryTable<KeyValueRow>(this.log)
 
   inbox(limit: number) {
     return first(this.inboxRows.all(), limit)
@@ -289,20 +289,20 @@ export class MemoryAlertRows implements AlertRows {
     if (known !== undefined) this.messages.remove(known.id)
   }
 
-  keep(kind: KeptKind, key: string, value: unknown) {
+  keep(kind: RecordKind, key: string, value: unknown) {
     const text = JSON.stringify(value)
     const known = find(this.keptRows.all(), (row) => row.kind === kind && row.key === key)
     if (known === undefined) this.keptRows.insert({ kind, key, value: text })
     else this.keptRows.put({ ...known, value: text })
   }
 
-  kept(kind: KeptKind) {
+  kept(kind: RecordKind) {
     return where(this.keptRows.all(), (row) => row.kind === kind).map(
       ({ key, value }) => [key, JSON.parse(value)] as const,
     )
   }
 
-  forget(kind: KeptKind, key: string) {
+  forget(kind: RecordKind, key: string) {
     const known = find(this.keptRows.all(), (row) => row.kind === kind && row.key === key)
     if (known !== undefined) this.keptRows.remove(known.id)
   }
@@ -335,7 +335,7 @@ export class MemoryAlertRows implements AlertRows {
     shift(this.delivered)
   }
 
-  clampDue(nowMs: number, max: MaxAhead) {
+  clampDue(nowMs: number, max: DueTimeLimits) {
     const clamp = (dueMs: number, maxAheadMs: number) => (dueMs > nowMs + maxAheadMs ? nowMs : dueMs)
     for (const row of where(this.held.all())) {
       this.held.put({ ...row, dueMs: clamp(row.dueMs, row.why === 'quiet-hours' ? max.quietMs : max.heldMs) })
@@ -360,7 +360,7 @@ function isReminded({ status, told, acknowledged, muted, remindAtMs }: Incident)
   return status === 'firing' && told && acknowledged === undefined && muted === undefined && remindAtMs !== undefined
 }
 
-function eventOf({ incident, kind, atMs, key }: Placed): AlertEvent {
+function eventOf({ incident, kind, atMs, key }: StoredAlertEvent): AlertEvent {
   return { incident, kind, atMs, key }
 }
 

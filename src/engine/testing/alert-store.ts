@@ -1,4 +1,4 @@
-import type { Delivery, Incident, Incoming } from '../../core/alert-catalog/types.ts'
+import type { Delivery, InboxItem, Incident } from '../../core/alert-catalog/types.ts'
 import type {
   AlertRows,
   AlertStore,
@@ -6,7 +6,7 @@ import type {
   DeliveryQuery,
   IncidentQuery,
   OldestWaiting,
-  Transacted,
+  TransactionResult,
 } from '../../ports/alert-store.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
 import { MemoryAlertRows } from './alert-rows.ts'
@@ -21,14 +21,14 @@ export class MemoryAlertStore implements AlertStore {
   commits = 0
   #within = false
 
-  async accept(incoming: readonly Incoming[], receivedMs: number): Promise<CommitOutcome> {
+  async accept(incoming: readonly InboxItem[], receivedMs: number): Promise<CommitOutcome> {
     await Promise.resolve()
     if (incoming.length === 0) return { ok: true }
     const done = this.transact(() => void this.rows.inboxRows.insert({ receivedMs, incoming }))
     return done.ok ? { ok: true } : done
   }
 
-  transact<T>(work: (rows: AlertRows) => T): Transacted<T> {
+  transact<T>(work: (rows: AlertRows) => T): TransactionResult<T> {
     if (this.#within) throw new TypeError('a transaction within a transaction')
     this.#within = true
     try {

@@ -1,30 +1,30 @@
 import { DEFAULT_HOST, DEFAULT_POLICY } from '../../config/testing/defaults.ts'
-import type { Incoming } from '../../core/alert-catalog/types.ts'
+import type { InboxItem } from '../../core/alert-catalog/types.ts'
 import type { Evidence } from '../../core/state/features/evidence.ts'
 import { EMPTY_SNAPSHOT } from '../../core/state/initial.ts'
 import type { Policy } from '../../core/state/policy.ts'
 import type { Change, Event } from '../../core/state/types.ts'
 import type { Breadcrumb, Breadcrumbs, CommitOutcome, Journal } from '../../ports/journal.ts'
-import type { DeviceIdentity, Outcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
-import type { Probing } from '../../ports/probe.ts'
+import type { DeviceIdentity, DeviceOutcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
+import type { HostProber } from '../../ports/probe.ts'
 import type { ManualClock } from './manual-clock.ts'
 
 /** An ordered log of the calls to all fakes of a test. */
-export type Diary = string[]
+export type CallLog = string[]
 
 const FULL: CommitOutcome = { ok: false, code: 'full', sentence: 'the disk is full' }
 
 export class FakeJournal implements Journal {
-  readonly #diary: Diary
+  readonly #diary: CallLog
   /** Decides whether a commit of these changes fails. */
   refuses: (changes: readonly Change[], events: readonly Event[]) => boolean = () => false
   readonly commits: { readonly changes: readonly Change[]; readonly events: readonly Event[] }[] = []
   /** The alerts that all commits added to the inbox. */
-  readonly inbox: Incoming[] = []
+  readonly inbox: InboxItem[] = []
   /** The alerts that were added to the inbox, grouped by commit. */
-  readonly announced: (readonly Incoming[])[] = []
+  readonly announced: (readonly InboxItem[])[] = []
 
-  constructor(diary: Diary) {
+  constructor(diary: CallLog) {
     this.#diary = diary
   }
 
@@ -32,7 +32,7 @@ export class FakeJournal implements Journal {
     return EMPTY_SNAPSHOT
   }
 
-  commit(changes: readonly Change[], events: readonly Event[], incoming: readonly Incoming[] = []): CommitOutcome {
+  commit(changes: readonly Change[], events: readonly Event[], incoming: readonly InboxItem[] = []): CommitOutcome {
     if (this.refuses(changes, events)) {
       this.#diary.push('commit failed')
       return FULL
@@ -50,12 +50,12 @@ export class FakeJournal implements Journal {
 }
 
 export class FakeBreadcrumbs implements Breadcrumbs {
-  readonly #diary: Diary
+  readonly #diary: CallLog
   puts: () => CommitOutcome = () => ({ ok: true })
   removes: () => CommitOutcome = () => ({ ok: true })
   readonly files = new Map<string, Breadcrumb>()
 
-  constructor(diary: Diary) {
+  constructor(diary: CallLog) {
     this.#diary = diary
   }
 
@@ -81,43 +81,43 @@ export class FakeBreadcrumbs implements Breadcrumbs {
 export class FakeDevice implements PowerDevice {
   readonly name = 'strip'
   readonly driver = 'fake'
-  readonly #diary: Diary
+  readonly #diary: CallLog
   state: 'on' | 'off' = 'on'
   /** The send deadline that was passed with the last OFF. */
   offWithinMs: number | undefined
   /** A hook that runs before each call. It may wait, throw, or return a result in place of the device. */
-  before: (call: string, signal: AbortSignal) => Promise<Outcome<never> | undefined> = async () => undefined
+  before: (call: string, signal: AbortSignal) => Promise<DeviceOutcome<never> | undefined> = async () => undefined
 
-  constructor(diary: Diary) {
+  constructor(diary: CallLog) {
     this.#diary = diary
   }
 
-  identify(signal: AbortSignal): Promise<Outcome<DeviceIdentity>> {
+  identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
     return this.#call('identify', signal, () => ({ deviceId: 'ID', model: 'fake', outlets: [this.#reading()] }))
   }
 
-  readAll(signal: AbortSignal): Promise<Outcome<readonly OutletReading[]>> {
+  readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
     return this.#call('readAll', signal, () => [this.#reading()])
   }
 
-  read(_outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
+  read(_outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
     return this.#call('read', signal, () => this.#reading())
   }
 
-  turnOff(_outlet: string, signal: AbortSignal, withinMs?: number): Promise<Outcome<OutletReading>> {
+  turnOff(_outlet: string, signal: AbortSignal, withinMs?: number): Promise<DeviceOutcome<OutletReading>> {
     this.offWithinMs = withinMs
     return this.#turn('off', signal)
   }
 
-  turnOn(_outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
+  turnOn(_outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
     return this.#turn('on', signal)
   }
 
-  arm(_outlet: string, _seconds: number, signal: AbortSignal): Promise<Outcome<void>> {
+  arm(_outlet: string, _seconds: number, signal: AbortSignal): Promise<DeviceOutcome<void>> {
     return this.#call('arm', signal, () => undefined)
   }
 
-  disarm(_outlet: string, signal: AbortSignal): Promise<Outcome<void>> {
+  disarm(_outlet: string, signal: AbortSignal): Promise<DeviceOutcome<void>> {
     return this.#call('disarm', signal, () => undefined)
   }
 
@@ -129,27 +129,27 @@ export class FakeDevice implements PowerDevice {
     return { outlet: '0', state: this.state, watts: this.state === 'on' ? 60 : 0 }
   }
 
-  #turn(state: 'on' | 'off', signal: AbortSignal): Promise<Outcome<OutletReading>> {
+  #turn(state: 'on' | 'off', signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
     return this.#call(state, signal, () => {
       this.state = state
       return this.#reading()
     })
   }
 
-  async #call<T>(call: string, signal: AbortSignal, value: () => T): Promise<Outcome<T>> {
+  async #call<T>(call: string, signal: AbortSignal, value: () => T): Promise<DeviceOutcome<T>> {
     this.#diary.push(call)
     const instead = await this.before(call, signal)
     return instead ?? { ok: true, value: value() }
   }
 }
 
-export const ABORTED: Outcome<never> = {
+export const ABORTED: DeviceOutcome<never> = {
   ok: false,
   error: { code: 'aborted', sentence: 'given up', mayHaveLanded: false },
 }
 
 /** Resolves with an `aborted` failure when the signal aborts. */
-export function untilAborted(signal: AbortSignal): Promise<Outcome<never>> {
+export function untilAborted(signal: AbortSignal): Promise<DeviceOutcome<never>> {
   if (signal.aborted) return Promise.resolve(ABORTED)
   return new Promise((resolve) => signal.addEventListener('abort', () => resolve(ABORTED), { once: true }))
 }
@@ -177,7 +177,7 @@ export const POLICY: Policy = {
 }
 
 /** A fake prober. The host replies if `alive` is true, and the reference always replies. */
-export class FakeProbing implements Probing {
+export class FakeProbing implements HostProber {
   readonly #clock: ManualClock
   alive = true
   asked = 0

@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
 import type { Event } from '../../core/state/types.ts'
 import type { JournalTails } from '../../ports/journal-tails.ts'
-import type { Rebooted, RebootWatchParts } from '../reboots/parts.ts'
+import type { RebootReport, RebootWatchParts } from '../reboots/parts.ts'
 import { RebootWatch } from '../reboots/reboot-watch.ts'
 import { FakeNode, FakeWatch } from './fake-watch.ts'
 import { ManualClock } from './manual-clock.ts'
@@ -17,7 +17,7 @@ export class RebootBench {
   readonly cluster = new FakeWatch('home', [this.pve1, this.pve2])
   readonly tails: JournalTails
   readonly events: Event[] = []
-  readonly rebooted: Rebooted[] = []
+  readonly rebooted: RebootReport[] = []
   /** The alerts, fencing warnings and shutdowns that were reported since the list was last cleared. */
   said: string[] = []
   readonly #watches: RebootWatch[] = []

@@ -5,7 +5,7 @@ import { failure } from '../../core/result.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { HostUpdater } from '../../ports/host-updater.ts'
 import { readResources } from '../../proxmox/reading/resources.ts'
-import { Lookout } from './lookout.ts'
+import { UpdateObserver } from './lookout.ts'
 
 const NODES = ['pve1', 'pve2', 'pve3']
 const NAS = { storage: 'nas', type: 'nfs', content: 'images', enabled: true, shared: true, usedBytes: 0, totalBytes: 0 }
@@ -39,7 +39,7 @@ function setUp() {
     },
   }
   const updater = { cluster: 'home', inspect: async () => failure('ssh', 'No reply.') }
-  const lookout = new Lookout({
+  const observer = new UpdateObserver({
     clock: { pace: 1, now: () => NOW, sleep: async () => {} },
     watches: () => [watch as ClusterWatch],
     updaters: () => [updater as unknown as HostUpdater],
@@ -50,7 +50,7 @@ function setUp() {
     minuteOfWeek: () => 0,
   })
   const wanted = NODES.map((host) => ({ host, cluster: 'home', mobility: true }))
-  return { asked, look: () => lookout.look(wanted, new AbortController().signal) }
+  return { asked, look: () => observer.look(wanted, new AbortController().signal) }
 }
 
 test('observing all hosts lists the guests once before their prechecks and once after', async () => {

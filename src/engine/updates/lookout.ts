@@ -1,7 +1,12 @@
 import { judgeCluster } from '../../core/cluster/model.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { failure } from '../../core/result.ts'
-import type { HostSight, UpdateSight, UpdateSite, WantedSight } from '../../core/state/features/update-observation.ts'
+import type {
+  HostObservation,
+  UpdateObservation,
+  UpdateSite,
+  WantedObservation,
+} from '../../core/state/features/update-observation.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { SiteSources } from '../../core/updates/site.ts'
 import { failedHaTasks, SITE_SECTIONS, updateSiteOf } from '../../core/updates/site.ts'
@@ -9,7 +14,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { HostUpdater } from '../../ports/host-updater.ts'
 
-export type LookoutParts = {
+export type UpdateObserverParts = {
   readonly clock: Clock
   readonly watches: () => readonly ClusterWatch[]
   readonly updaters: () => readonly HostUpdater[]
@@ -21,8 +26,8 @@ export type LookoutParts = {
   readonly minuteOfWeek: () => number
 }
 
-type Wanted = WantedSight[number]
-type Asked = HostSight['mobility'][string]
+type HostQuery = WantedObservation[number]
+type MobilityResult = HostObservation['mobility'][string]
 /** The running guests of each cluster by host. Each list is read at most once per observation. */
 type GuestLists = Map<string, Promise<ReadonlyMap<string | undefined, readonly GuestModel[]>>>
 
@@ -31,20 +36,20 @@ const HOSTS_AT_ONCE = 8
  * The cache lifetime of migration checks. Without the cache, draining a host would recheck every guest after each
  * migration.
  */
-const MOBILITY_KEPT_MS = 2 * 60_000
-const MAX_LOGS_PER_LOOK = 5
+const MOBILITY_CACHE_MS = 2 * 60_000
+const MAX_LOGS_PER_POLL = 5
 
 /**
  * Collects the observations that an update run needs. The clusters are read last, so that their data is fresh however
  * long the hosts took.
  */
-export class Lookout {
-  readonly #parts: LookoutParts
-  readonly #mobility = new Map<string, { readonly at: At; readonly asked: Asked }>()
+export class UpdateObserver {
+  readonly #parts: UpdateObserverParts
+  readonly #mobility = new Map<string, { readonly at: At; readonly asked: MobilityResult }>()
   /** The failure reasons by cluster and task ID, so that the log of a failed task is read only once. */
   readonly #explained = new Map<string, ReadonlyMap<string, string>>()
 
-  constructor(parts: LookoutParts) {
+  constructor(parts: UpdateObserverParts) {
     this.#parts = parts
   }
 
@@ -53,11 +58,11 @@ export class Lookout {
     this.#mobility.clear()
   }
 
-  async look(wanted: WantedSight, signal: AbortSignal): Promise<UpdateSight> {
+  async look(wanted: WantedObservation, signal: AbortSignal): Promise<UpdateObservation> {
     const { clock, watches, blockingAlerts, isPatching, minuteOfWeek } = this.#parts
-    const hosts: Record<string, HostSight> = {}
+    const hosts: Record<string, HostObservation> = {}
     for (const [key, { at }] of this.#mobility) {
-      if (elapsedMs(at, clock.now()) > MOBILITY_KEPT_MS) this.#mobility.delete(key)
+      if (elapsedMs(at, clock.now()) > MOBILITY_CACHE_MS) this.#mobility.delete(key)
     }
     const lists: GuestLists = new Map()
     const queue = wanted.values()
@@ -80,7 +85,7 @@ export class Lookout {
     }
   }
 
-  async #readHost(wanted: Wanted, lists: GuestLists, signal: AbortSignal): Promise<HostSight> {
+  async #readHost(wanted: HostQuery, lists: GuestLists, signal: AbortSignal): Promise<HostObservation> {
     const { host, cluster, unit, packages } = wanted
     const updater = this.#parts.updaters().find((each) => each.cluster === cluster)
     if (updater === undefined) return { inspected: noSsh(host), mobility: {} }
@@ -90,16 +95,16 @@ export class Lookout {
   }
 
   async #readMobility(
-    { host, cluster }: Wanted,
+    { host, cluster }: HostQuery,
     lists: GuestLists,
     signal: AbortSignal,
-  ): Promise<HostSight['mobility']> {
+  ): Promise<HostObservation['mobility']> {
     const { clock, watches } = this.#parts
     const watch = watches().find((each) => each.cluster === cluster)
     if (watch === undefined) return {}
     const list = lists.get(cluster) ?? this.#readRunning(watch)
     lists.set(cluster, list)
-    const found: Record<string, Asked> = {}
+    const found: Record<string, MobilityResult> = {}
     for (const { id, node } of (await list).get(host) ?? []) {
       const key = `${host}/${id}`
       const known = this.#mobility.get(key) ?? { at: clock.now(), asked: await watch.mobility(id, node, signal, list) }
@@ -144,7 +149,7 @@ export class Lookout {
     let logs = 0
     for (const { upid, status = '' } of failedHaTasks(model).values()) {
       let reason = before?.get(upid)
-      if (reason === undefined && logs < MAX_LOGS_PER_LOOK) {
+      if (reason === undefined && logs < MAX_LOGS_PER_POLL) {
         logs += 1
         reason = await watch.explainTask?.(upid, status, signal)
       }

@@ -3,27 +3,27 @@ import { failure } from '../../core/result.ts'
 import type { RunOptions, UpdateOrder } from '../../core/state/features/updates.ts'
 import { sinceStartMs } from '../../core/state/since.ts'
 import type { Input, State } from '../../core/state/types.ts'
-import { forecastUpdate, type Question } from '../../core/updates/forecast/forecast.ts'
+import { forecastUpdate, type UpdateForecastInput } from '../../core/updates/forecast/forecast.ts'
 import { newRun } from '../../core/updates/orders.ts'
-import { stepUpdates, wantedSight } from '../../core/updates/step.ts'
+import { nextObservationRequest, stepUpdates } from '../../core/updates/step.ts'
 import { isRunDue, opensInMs } from '../../core/updates/windows.ts'
-import type { Gate } from '../../ports/pair.ts'
+import type { LeaderGate } from '../../ports/pair.ts'
 import type { OrderAnswer, PlanAnswer, UpdatesControl, UpdatesPart } from '../../ports/updates.ts'
-import { Lookout, type LookoutParts } from './lookout.ts'
+import { UpdateObserver, type UpdateObserverParts } from './lookout.ts'
 
-export type UpdateLoopParts = LookoutParts & {
+export type UpdateLoopParts = UpdateObserverParts & {
   readonly state: () => State
-  readonly gate?: Gate
+  readonly gate?: LeaderGate
   /**
    * Runs `forecastUpdate` on another thread, so that it delays no round. If this is undefined, it runs on the caller's
    * thread.
    */
-  readonly forecast?: (question: Question, signal: AbortSignal) => Promise<PlanAnswer>
+  readonly forecast?: (question: UpdateForecastInput, signal: AbortSignal) => Promise<PlanAnswer>
   readonly feed: (input: Input) => void
   readonly order: (order: UpdateOrder) => Promise<OrderAnswer>
 }
 
-const LOOK_EVERY_MS = 5_000
+const POLL_INTERVAL_MS = 5_000
 /** The poll interval during the pause after the canary host, and while there is no run. */
 const IDLE_MS = 30_000
 const SCHEDULE_AFTER_MS = 2 * 60_000
@@ -32,9 +32,9 @@ const SCHEDULE_AFTER_MS = 2 * 60_000
 export class UpdateLoop implements UpdatesPart, UpdatesControl {
   readonly step = stepUpdates
   readonly #parts: UpdateLoopParts
-  readonly #lookout: Lookout
+  readonly #observer: UpdateObserver
   readonly #closing = new AbortController()
-  #nap = new AbortController()
+  #sleepAbort = new AbortController()
   #looping: Promise<void> | undefined
   #planning: Promise<PlanAnswer> | undefined
   /** The time of the last automatic start. It ensures that a refused run is reported only once per window. */
@@ -42,7 +42,7 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
 
   constructor(parts: UpdateLoopParts) {
     this.#parts = parts
-    this.#lookout = new Lookout(parts)
+    this.#observer = new UpdateObserver(parts)
   }
 
   start(): void {
@@ -51,14 +51,14 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
 
   async close(): Promise<void> {
     this.#closing.abort()
-    this.#nap.abort()
+    this.#sleepAbort.abort()
     await this.#looping
   }
 
   async order(order: UpdateOrder): Promise<OrderAnswer> {
     const answer = await this.#parts.order(order)
-    this.#lookout.forget()
-    this.#nap.abort()
+    this.#observer.forget()
+    this.#sleepAbort.abort()
     return answer
   }
 
@@ -84,9 +84,9 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
     const { run, policy } = made
     const packages = { securityOnly: run.securityOnly }
     const wanted = run.hosts.map(({ host, cluster }) => ({ host, cluster, packages, mobility: true }))
-    this.#lookout.forget()
-    const sight = await this.#lookout.look(wanted, this.#closing.signal)
-    const question = { state: state(), policy, run, sight, now: clock.now() }
+    this.#observer.forget()
+    const observation = await this.#observer.look(wanted, this.#closing.signal)
+    const question = { state: state(), policy, run, observation, now: clock.now() }
     return this.#parts.forecast?.(question, this.#closing.signal) ?? { ok: true, forecast: forecastUpdate(question) }
   }
 
@@ -96,21 +96,21 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
     // This resumes the lease of the previous process before the first observation, which may be slow.
     feed({ kind: 'wake' })
     while (!signal.aborted) {
-      this.#nap = new AbortController()
+      this.#sleepAbort = new AbortController()
       await Promise.allSettled([this.#planning])
       // Only the leader observes the hosts, because that runs apt on them.
       const leads = this.#parts.gate?.refusal() === undefined
       if (leads) await this.#startIfDue()
       const run = liveRun(state())
-      const wanted = run && leads ? wantedSight(state(), run, clock.now()) : undefined
+      const wanted = run && leads ? nextObservationRequest(state(), run, clock.now()) : undefined
       if (run !== undefined && wanted !== undefined) {
-        const sight = await this.#lookout.look(wanted, signal)
+        const observation = await this.#observer.look(wanted, signal)
         if (signal.aborted) return
-        feed({ kind: 'update-sight', run: run.id, turn: run.turn, sight })
+        feed({ kind: 'update-observation', run: run.id, turn: run.turn, observation })
         if (liveRun(state())?.turn !== run.turn) continue
       }
       const isIdle = run === undefined || run.waiting?.code === 'canary'
-      await clock.sleep(isIdle ? IDLE_MS : LOOK_EVERY_MS, this.#nap.signal)
+      await clock.sleep(isIdle ? IDLE_MS : POLL_INTERVAL_MS, this.#sleepAbort.signal)
     }
   }
 

@@ -2,13 +2,13 @@ import { expect, test } from 'vitest'
 import type { PowerNight } from '../../../test/sim/power/power-night.ts'
 import { night } from '../../../test/sim/power/story.ts'
 import type { PowerSite } from '../../core/state/features/ups-site.ts'
-import type { FedHost } from '../../core/state/ups-policy.ts'
-import type { RehearsedPart } from '../../ports/ups.ts'
+import type { UpsHostPolicy } from '../../core/state/ups-policy.ts'
+import type { RehearsalResult } from '../../ports/ups.ts'
 import { rehearse } from './rehearsal.ts'
 
 const MAC = 'bc:24:11:00:00:01'
 
-async function rehearsed(site: PowerNight): Promise<readonly RehearsedPart[]> {
+async function rehearsed(site: PowerNight): Promise<readonly RehearsalResult[]> {
   const clock = { now: () => site.now(), pace: 1, sleep: async () => {} }
   const none = () => []
   const refresh = async () => {}
@@ -16,7 +16,7 @@ async function rehearsed(site: PowerNight): Promise<readonly RehearsedPart[]> {
 }
 
 /** Returns the rehearsal results for starting each host. `wakeable` says whether Proxmox knows the MAC address. */
-async function waysBack(fed: Readonly<Record<string, Partial<FedHost>>>, wakeable?: boolean): Promise<string[]> {
+async function waysBack(fed: Readonly<Record<string, Partial<UpsHostPolicy>>>, wakeable?: boolean): Promise<string[]> {
   const site = night({ fed })
   const main = site.state.powerSites.main as PowerSite
   const nodes = main.nodes.map((node) => (wakeable === undefined ? node : { ...node, wakeable }))

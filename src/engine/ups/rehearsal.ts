@@ -1,16 +1,16 @@
-import { list, spell } from '../../core/phrase.ts'
-import { isHeard, unitOf, wordsOf } from '../../core/queries/supply.ts'
+import { durationText, list } from '../../core/phrase.ts'
+import { hasFreshStatus, statusReadingOf, unitOf } from '../../core/queries/supply.ts'
 import type { PowerSite } from '../../core/state/features/ups-site.ts'
 import type { State } from '../../core/state/types.ts'
-import type { FedHost, UpsPolicy } from '../../core/state/ups-policy.ts'
+import type { UpsHostPolicy, UpsPolicy } from '../../core/state/ups-policy.ts'
 import { UNIT_TROUBLES } from '../../core/ups/battery/units.ts'
-import { runningOn } from '../../core/ups/guests/progress.ts'
-import { type Comeback, comebacksOf, type PlanRisk, planRisks } from '../../core/ups/risks.ts'
-import { needOf } from '../../core/ups/timing/budget.ts'
+import { runningGuestsOfHost } from '../../core/ups/guests/progress.ts'
+import { type PlanRisk, planRisks, type RestartMethod, restartMethodsOf } from '../../core/ups/risks.ts'
+import { shutdownEstimateOf } from '../../core/ups/timing/budget.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
-import type { RehearsedPart, UpsWatch } from '../../ports/ups.ts'
+import type { RehearsalResult, UpsWatch } from '../../ports/ups.ts'
 
 export type RehearsalParts = {
   readonly clock: Clock
@@ -26,35 +26,35 @@ export type RehearsalParts = {
  * Checks each step of the power failure plan against the real UPSes, APIs, shells and devices, without changing
  * anything.
  */
-export async function rehearse(parts: RehearsalParts): Promise<readonly RehearsedPart[]> {
+export async function rehearse(parts: RehearsalParts): Promise<readonly RehearsalResult[]> {
   const { ups: policy } = parts.state().policy
   if (policy === undefined) return []
   await Promise.all(parts.watches().map((watch) => parts.refresh(watch)))
-  const units = policy.units.flatMap(({ name }) => unitParts(parts, policy, name))
-  const clusters = parts.watches().flatMap((watch) => clusterParts(parts.state(), policy, watch))
+  const units = policy.units.flatMap(({ name }) => checkUps(parts, policy, name))
+  const clusters = parts.watches().flatMap((watch) => checkCluster(parts.state(), policy, watch))
   const risks = planRisks(parts.state(), policy)
-  const hosts = await Promise.all(policy.hosts.map((fed) => hostParts(parts, policy, fed, risks)))
+  const hosts = await Promise.all(policy.hosts.map((fed) => checkHost(parts, policy, fed, risks)))
   return [...units, ...clusters, ...hosts.flat()]
 }
 
-function unitParts({ state, clock, ups }: RehearsalParts, policy: UpsPolicy, name: string): RehearsedPart[] {
+function checkUps({ state, clock, ups }: RehearsalParts, policy: UpsPolicy, name: string): RehearsalResult[] {
   const unit = unitOf(policy, name)
   const known = state().upsNow[name]
-  const parts: RehearsedPart[] = []
-  if (unit === undefined || !isHeard(state(), unit, clock.now())) {
+  const parts: RehearsalResult[] = []
+  if (unit === undefined || !hasFreshStatus(state(), unit, clock.now())) {
     parts.push(failed(name, known?.reading.sentence ?? 'It has not responded yet.'))
   } else {
     const { status = [], chargePercent, runtimeMs } = known?.heard ?? {}
     const left = [
       ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} % charge`]),
-      ...(runtimeMs === undefined ? [] : [`${spell(runtimeMs)} of runtime left`]),
+      ...(runtimeMs === undefined ? [] : [`${durationText(runtimeMs)} of runtime left`]),
     ]
     parts.push(ok(name, `It is responding: ${[status.join(' '), ...left].join(', ')}.`))
     if (runtimeMs === undefined) {
       parts.push(hint(name, 'It reports no runtime: stages begin by time and charge only.'))
     }
   }
-  const words = wordsOf(known)
+  const words = statusReadingOf(known)
   for (const { holds, say } of [UNIT_TROUBLES.bypass, UNIT_TROUBLES.off]) {
     if (words !== undefined && holds(words)) parts.push(failed(name, `It ${say(words)}.`))
   }
@@ -72,14 +72,14 @@ function unitParts({ state, clock, ups }: RehearsalParts, policy: UpsPolicy, nam
   return parts
 }
 
-function clusterParts(state: State, policy: UpsPolicy, watch: ClusterWatch): RehearsedPart[] {
+function checkCluster(state: State, policy: UpsPolicy, watch: ClusterWatch): RehearsalResult[] {
   const { cluster } = watch
   const site = state.powerSites[cluster]
   const fed = policy.hosts.filter(({ host }) => site?.nodes.some((node) => node.host === host))
   if (site === undefined || !site.trusted) {
     return [failed(cluster, 'No node with quorum has recently reported what is running.')]
   }
-  const guests = fed.flatMap(({ host }) => runningOn(state, host))
+  const guests = fed.flatMap(({ host }) => runningGuestsOfHost(state, host))
   const locked = guests.filter(({ guest }) => guest.locked).map(({ guest }) => `${guest.name} (${guest.guest})`)
   return [
     ok(
@@ -87,18 +87,18 @@ function clusterParts(state: State, policy: UpsPolicy, watch: ClusterWatch): Reh
       `It has quorum; ${guests.length} ${guests.length === 1 ? 'guest runs' : 'guests run'} on hosts with a UPS.`,
     ),
     ...(locked.length === 0 ? [] : [hint(cluster, `${list(locked)} cannot be shut down while locked.`)]),
-    ...accessParts(site),
-    ...haParts(site),
+    ...checkPrivileges(site),
+    ...checkHa(site),
   ]
 }
 
-function accessParts({ cluster, lacks }: PowerSite): RehearsedPart[] {
+function checkPrivileges({ cluster, lacks }: PowerSite): RehearsalResult[] {
   if (lacks === undefined) return [failed(cluster, 'The privileges of the API token could not be read.')]
   if (lacks.length === 0) return [ok(cluster, 'The API token may shut down guests and nodes.')]
   return lacks.map(({ for: what, sentence }) => (what === 'ceph' ? hint : failed)(cluster, `For ${what}: ${sentence}.`))
 }
 
-function haParts({ cluster, ha }: PowerSite): RehearsedPart[] {
+function checkHa({ cluster, ha }: PowerSite): RehearsalResult[] {
   if (ha.quiet) return [ok(cluster, 'HA manages no resources, so no node will fence itself.')]
   const managed = ha.services.length === 0 ? 'no resources' : list(ha.services.map(({ sid }) => sid))
   if (ha.way === 'none') return [hint(cluster, `HA (${managed}) stays armed: ${ha.why ?? 'it cannot be disarmed'}.`)]
@@ -109,28 +109,29 @@ function haParts({ cluster, ha }: PowerSite): RehearsedPart[] {
   return [ok(cluster, `HA (${managed}) ${how} before the first node shuts down, and armed again afterwards.`)]
 }
 
-async function hostParts(
+async function checkHost(
   parts: RehearsalParts,
   policy: UpsPolicy,
-  fed: FedHost,
+  fed: UpsHostPolicy,
   risks: readonly PlanRisk[],
-): Promise<RehearsedPart[]> {
+): Promise<RehearsalResult[]> {
   const state = parts.state()
   const { host } = fed
-  const { guests, guestsMs, nodeMs, learned } = needOf(state, policy, fed)
-  const forGuests = guests === 0 ? '' : `${spell(guestsMs)} for ${guests} ${guests === 1 ? 'guest' : 'guests'} and `
+  const { guests, guestsMs, nodeMs, learned } = shutdownEstimateOf(state, policy, fed)
+  const forGuests =
+    guests === 0 ? '' : `${durationText(guestsMs)} for ${guests} ${guests === 1 ? 'guest' : 'guests'} and `
   const measured = learned ? 'measured' : 'configured, not measured yet'
   const own = risks.filter(({ subject }) => subject === host)
-  const comeback = comebacksOf(policy, state.policy.hosts, Object.values(state.powerSites)).get(host)
+  const comeback = restartMethodsOf(policy, state.policy.hosts, Object.values(state.powerSites)).get(host)
   return [
-    ...(await Promise.all(fed.shutdownBy.map((way) => wayDown(parts, host, way)))),
-    ...fed.startBy.flatMap((way) => wayUp(state, fed, way, comeback)),
-    ok(host, `Shutdown takes ${forGuests}${spell(nodeMs)} for the node (${measured}).`),
+    ...(await Promise.all(fed.shutdownBy.map((way) => checkShutdownMethod(parts, host, way)))),
+    ...fed.startBy.flatMap((way) => checkStartMethod(state, fed, way, comeback)),
+    ok(host, `Shutdown takes ${forGuests}${durationText(nodeMs)} for the node (${measured}).`),
     ...own.map(({ grave, sentence }) => (grave ? failed : hint)(host, sentence)),
   ]
 }
 
-async function wayDown(parts: RehearsalParts, host: string, way: 'api' | 'ssh'): Promise<RehearsedPart> {
+async function checkShutdownMethod(parts: RehearsalParts, host: string, way: 'api' | 'ssh'): Promise<RehearsalResult> {
   const site = Object.values(parts.state().powerSites).find(({ nodes }) => nodes.some((node) => node.host === host))
   const node = site?.nodes.find((each) => each.host === host)
   if (site === undefined || node === undefined) return failed(host, 'It is not a node of any known Proxmox cluster.')
@@ -150,12 +151,12 @@ async function wayDown(parts: RehearsalParts, host: string, way: 'api' | 'ssh'):
 /**
  * Checks one way of starting a host. Problems that would prevent the start are reported with the plan's risks instead.
  */
-function wayUp(
+function checkStartMethod(
   state: State,
-  { host, mac }: FedHost,
-  way: FedHost['startBy'][number],
-  comeback: Comeback | undefined,
-): RehearsedPart[] {
+  { host, mac }: UpsHostPolicy,
+  way: UpsHostPolicy['startBy'][number],
+  comeback: RestartMethod | undefined,
+): RehearsalResult[] {
   if (way === 'firmware') return []
   if (way === 'wake') {
     const unproven = 'only a real shutdown can prove that this works'
@@ -177,14 +178,14 @@ function wayUp(
   })
 }
 
-function ok(about: string, sentence: string): RehearsedPart {
+function ok(about: string, sentence: string): RehearsalResult {
   return { about, result: 'ok', sentence }
 }
 
-function hint(about: string, sentence: string): RehearsedPart {
+function hint(about: string, sentence: string): RehearsalResult {
   return { about, result: 'hint', sentence }
 }
 
-function failed(about: string, sentence: string): RehearsedPart {
+function failed(about: string, sentence: string): RehearsalResult {
   return { about, result: 'failed', sentence }
 }

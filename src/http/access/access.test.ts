@@ -4,10 +4,10 @@ import type { IncomingMessage } from 'node:http'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { troubled } from '../../../test/faces/alert-situation.ts'
+import { alertingWithProblems } from '../../../test/faces/alert-situation.ts'
 import { Caller, FORWARDED, PASSWORD } from '../../../test/faces/caller.ts'
-import { type Serving, serving } from '../../../test/faces/serving.ts'
-import { FREE_FAILURES } from '../../accounts/throttle.ts'
+import { startTestServer, type TestServer } from '../../../test/faces/serving.ts'
+import { FAILURES_BEFORE_DELAY } from '../../accounts/throttle.ts'
 import { PORT_RULES, type SocketRoute } from '../../api/access.ts'
 import type { Route } from '../../api/route.ts'
 import { ROUTES } from '../../api/routes.ts'
@@ -17,9 +17,9 @@ import { Secret } from '../../config/secret.ts'
 import type { Role } from '../../ports/access.ts'
 import { isThisMachine, sourceOf } from './visitor.ts'
 
-let served: Serving
+let served: TestServer
 beforeEach(async () => {
-  served = await serving()
+  served = await startTestServer()
 })
 afterEach(async () => {
   await served.close()
@@ -160,7 +160,7 @@ describe('acting', () => {
   })
 
   it('an order carries the name of the login, whatever its body says', async () => {
-    const alerting = troubled()
+    const alerting = alertingWithProblems()
     served.daemon.alerting = alerting
     const anna = await loggedIn()
     await anna.call(ORDERS, { ...RESUME, by: 'cli:root' })
@@ -254,7 +254,7 @@ describe('passwords', () => {
 
   it('wrong passwords and unknown users get the same response and are rate-limited, without locking out others', async () => {
     await addUser(served.directory, { name: 'anna', password: PASSWORD, role: 'operator' })
-    const guesses = Array.from({ length: FREE_FAILURES + 3 }, (_, n) =>
+    const guesses = Array.from({ length: FAILURES_BEFORE_DELAY + 3 }, (_, n) =>
       stranger().logIn(n % 2 ? 'anna' : 'hunter2', ''),
     )
     const answers = Object.groupBy(await Promise.all(guesses), ({ status }) => `${status}`)

@@ -5,7 +5,7 @@ import type { Access } from '../../ports/access.ts'
 
 /** The `attempt` cookie is `Lax`, because the browser must send it when the identity provider redirects back. */
 const SAME_SITE = { session: 'Strict', attempt: 'Lax', problem: 'Strict' } as const
-type Purpose = keyof typeof SAME_SITE
+type CookieKind = keyof typeof SAME_SITE
 
 /**
  * Reads the watchdog's cookies from a request and sets them on its response. HTTPS cookies have separate names, because
@@ -25,26 +25,26 @@ export class Cookies {
     this.#isSecure = (pageUrl ?? context.req.header('x-forwarded-proto') ?? context.req.url).startsWith('https')
   }
 
-  get(purpose: Purpose): string | undefined {
+  get(purpose: CookieKind): string | undefined {
     return this.#read(purpose, true) ?? this.#read(purpose, false)
   }
 
-  set(purpose: Purpose, value: string, forMs: number, secure = this.#isSecure): void {
+  set(purpose: CookieKind, value: string, forMs: number, secure = this.#isSecure): void {
     const options = { path: '/', httpOnly: true, secure, sameSite: SAME_SITE[purpose], maxAge: forMs / 1000 }
     setCookie(this.#context, this.#name(purpose, secure), value, options)
   }
 
   /** Returns the value of a cookie and tells the browser to delete it. */
-  take(purpose: Purpose): string | undefined {
+  take(purpose: CookieKind): string | undefined {
     for (const secure of [true, false]) if (this.#read(purpose, secure) !== undefined) this.set(purpose, '', 0, secure)
     return this.get(purpose)
   }
 
-  #read(purpose: Purpose, secure: boolean): string | undefined {
+  #read(purpose: CookieKind, secure: boolean): string | undefined {
     return getCookie(this.#context, this.#name(purpose, secure))
   }
 
-  #name(purpose: Purpose, secure: boolean): string {
+  #name(purpose: CookieKind, secure: boolean): string {
     return `${secure ? '__Host-' : ''}watchdog-${purpose}-${this.#instance}`
   }
 }

@@ -1,13 +1,13 @@
 import type { Context, Hono } from 'hono'
 import type { Access } from '../../ports/access.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { errorAnswer } from '../answers.ts'
+import { errorResponse } from '../answers.ts'
 import { baseApp, limitBody, onDemand, readablePaths } from '../base-app.ts'
 import { addSession } from './session.ts'
-import { addSocketCalls } from './socket-calls.ts'
+import { addSocketRoutes } from './socket-calls.ts'
 import { identifyVisitor, isFromOtherSite, loginNeeded } from './visitor.ts'
 
-export type GuardedParts = {
+export type GuardedAppOptions = {
   readonly daemon: Daemon
   readonly access: Access
   /** The app that serves the Unix socket. */
@@ -21,15 +21,15 @@ export type GuardedParts = {
  * Builds the part of the port that depends on the caller's identity. If reading requires a login, requests for the
  * read-only API (`reading`) also pass through it.
  */
-export async function guardedApp(parts: GuardedParts, reading: Hono): Promise<Hono> {
+export async function guardedApp(parts: GuardedAppOptions, reading: Hono): Promise<Hono> {
   const { daemon, access, control, onFault } = parts
   const gate = { access, logins: await access.logins() }
   const app = baseApp(onFault)
   app.post('*', limitBody, async (context, next) =>
-    isFromOtherSite(context) ? errorAnswer(context, 'forbidden', 'Calls from other sites are not accepted.') : next(),
+    isFromOtherSite(context) ? errorResponse(context, 'forbidden', 'Calls from other sites are not accepted.') : next(),
   )
   addSession(app, gate)
-  addSocketCalls(app, control, gate)
+  addSocketRoutes(app, control, gate)
   app.on('GET', readablePaths(reading), (context) => {
     const visitor = identifyVisitor(context, gate)
     if (visitor.mayRead) return reading.fetch(context.req.raw, context.env)
@@ -61,7 +61,7 @@ export async function guardedApp(parts: GuardedParts, reading: Hono): Promise<Ho
   app.all('*', (context) => {
     context.header('allow', 'GET, HEAD')
     const sentence = `${context.req.method} is not accepted here; /api/v1/openapi.json lists the calls of the port and of the Unix socket.`
-    return errorAnswer(context, 'method-not-allowed', sentence)
+    return errorResponse(context, 'method-not-allowed', sentence)
   })
   return app
 }

@@ -7,17 +7,17 @@ import {
   type Session,
 } from '../../api/session.ts'
 import type { OpenIdFailure } from '../../ports/access.ts'
-import { bodyOf, errorAnswer } from '../answers.ts'
+import { bodyOf, errorResponse } from '../answers.ts'
 import { Cookies } from './cookies.ts'
-import { credentialsOf, type Gate, identifyVisitor, refuseForgery, sourceOf } from './visitor.ts'
+import { type AuthContext, checkCsrfToken, credentialsOf, identifyVisitor, sourceOf } from './visitor.ts'
 
-type Problem = OpenIdFailure['code'] | 'expired'
+type LoginProblem = OpenIdFailure['code'] | 'expired'
 
 /**
  * The messages for failed logins. Only the code passes through the browser, so that an attacker cannot put text on the
  * login screen.
  */
-const PROBLEMS: Readonly<Record<Problem, string>> = {
+const PROBLEMS: Readonly<Record<LoginProblem, string>> = {
   'not-configured': 'No identity provider is configured. Log in with a password.',
   unreachable: 'The identity provider is not available. Log in with a password; that works without it.',
   refused: 'The identity provider did not confirm the login. Try again; the watchdog’s log has the details.',
@@ -27,57 +27,63 @@ const PROBLEMS: Readonly<Record<Problem, string>> = {
 const ATTEMPT_MS = 10 * 60_000
 
 /** Adds the routes for logging in and out. */
-export function addSession(app: Hono, gate: Gate): void {
+export function addSession(app: Hono, gate: AuthContext): void {
   const { access, logins } = gate
   app.get(SESSION_ROUTES.session.path, (context) => {
     const cookies = new Cookies(context, access)
     const code = cookies.take('problem') ?? ''
     const session = sessionOf(context, gate, cookies.get('session'))
-    return context.json(Object.hasOwn(PROBLEMS, code) ? { ...session, problem: PROBLEMS[code as Problem] } : session)
+    return context.json(
+      Object.hasOwn(PROBLEMS, code) ? { ...session, problem: PROBLEMS[code as LoginProblem] } : session,
+    )
   })
   app.post(SESSION_ROUTES.login.path, async (context: Context) => {
     // Another site cannot send this content type, so it cannot log a browser in to an account of its choice.
     if (!/^application\/json\s*(?:;|$)/i.test(context.req.header('content-type') ?? '')) {
-      return errorAnswer(context, 'bad-request', 'Send the login with Content-Type: application/json.')
+      return errorResponse(context, 'bad-request', 'Send the login with Content-Type: application/json.')
     }
     const source = sourceOf(context.env.incoming, logins.isFromProxy(credentialsOf(context, gate)))
     const body = await bodyOf(context, loginRequest)
-    if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+    if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const login = await logins.logIn(body.value.name, body.value.password, source)
     if (!login.ok) {
       if (login.retryInMs !== undefined) context.header('retry-after', `${login.retryInMs / 1000}`)
-      return errorAnswer(context, login.code, login.sentence)
+      return errorResponse(context, login.code, login.sentence)
     }
     new Cookies(context, access).set('session', login.session, login.forMs)
     return context.json(sessionOf(context, gate, login.session))
   })
   app.post(SESSION_ROUTES.logout.path, (context) => {
     const visitor = identifyVisitor(context, gate)
-    const refusal = refuseForgery(context, visitor)
+    const refusal = checkCsrfToken(context, visitor)
     if (refusal !== undefined) return refusal
     const session = new Cookies(context, access).take('session')
     const ended = session === undefined || visitor.identity === undefined ? undefined : logins.logOut(session)
     if (ended?.ok !== false) return context.json(sessionOf(context, gate, undefined))
-    return errorAnswer(context, 'unavailable', `This browser is logged out, but its session remains. ${ended.sentence}`)
+    return errorResponse(
+      context,
+      'unavailable',
+      `This browser is logged out, but its session remains. ${ended.sentence}`,
+    )
   })
   addOpenId(app, gate)
 }
 
-function sessionOf(context: Context, gate: Gate, session: string | undefined): Session {
+function sessionOf(context: Context, gate: AuthContext, session: string | undefined): Session {
   const shown = { ...credentialsOf(context, gate), session }
   const { identity, mayRead, mayAct, csrf, problem } = identifyVisitor(context, gate, shown)
   return { user: identity, mayRead, mayAct, csrf, logins: gate.logins.ways(), problem }
 }
 
-function addOpenId(app: Hono, { access, logins }: Gate): void {
-  const backToLogin = (context: Context, problem: Problem) => {
+function addOpenId(app: Hono, { access, logins }: AuthContext): void {
+  const backToLogin = (context: Context, problem: LoginProblem) => {
     new Cookies(context, access).set('problem', problem, ATTEMPT_MS)
     // The redirect is relative, because http.url may be just as unreachable as the provider.
     return context.redirect(`${'../'.repeat(context.req.path.split('/').length - 2)}#/login`)
   }
   app.get(OPENID_START_PATH, async (context) => {
     const { url = '' } = access.settings()
-    const to = placeOnPage(context.req.query('to'))
+    const to = safeFragment(context.req.query('to'))
     const started = await logins.startOpenId(url + OPENID_CALLBACK_PATH)
     if (!started.ok) return backToLogin(context, started.code)
     // The cookie must be set on the host that the browser returns to. Redirect only once, because a proxy may rewrite
@@ -98,11 +104,11 @@ function addOpenId(app: Hono, { access, logins }: Gate): void {
     const login = await logins.finishOpenId(callback, attempt)
     if (!login.ok) return backToLogin(context, login.code)
     cookies.set('session', login.session, login.forMs)
-    return context.redirect(`${url}/${placeOnPage(to)}`)
+    return context.redirect(`${url}/${safeFragment(to)}`)
   })
 }
 
 /** Returns a URL fragment and nothing else, so that a login link cannot redirect to another site. */
-function placeOnPage(to = ''): string {
+function safeFragment(to = ''): string {
   return /^#\/[!-~]{0,500}$/.test(to) ? to : '#/'
 }

@@ -3,14 +3,14 @@ import { PORT_RULES, type SocketRoute } from '../../api/access.ts'
 import type { Route } from '../../api/route.ts'
 import { ROUTES } from '../../api/routes.ts'
 import { isRecord, parseJson } from '../../core/json.ts'
-import { errorAnswer, parse } from '../answers.ts'
-import { type Gate, identifyVisitor, loginNeeded, refuseForgery } from './visitor.ts'
+import { errorResponse, parse } from '../answers.ts'
+import { type AuthContext, checkCsrfToken, identifyVisitor, loginNeeded } from './visitor.ts'
 
 /**
  * Exposes the socket's routes on the port to authorized callers. Requests are forwarded to the socket's own app, so the
  * two cannot diverge.
  */
-export function addSocketCalls(app: Hono, control: Hono, gate: Gate): void {
+export function addSocketRoutes(app: Hono, control: Hono, gate: AuthContext): void {
   const inspect = (context: Context) => {
     const visitor = identifyVisitor(context, gate)
     return visitor.mayInspect ? control.fetch(context.req.raw, context.env) : loginNeeded(context, visitor)
@@ -23,14 +23,14 @@ export function addSocketCalls(app: Hono, control: Hono, gate: Gate): void {
     const { identity, by } = visitor
     if (identity === undefined) return loginNeeded(context, visitor)
     if (!visitor.mayAct)
-      return errorAnswer(context, 'forbidden', `${identity.name} is a viewer; only operators may act.`)
-    const refusal = refuseForgery(context, visitor)
+      return errorResponse(context, 'forbidden', `${identity.name} is a viewer; only operators may act.`)
+    const refusal = checkCsrfToken(context, visitor)
     if (refusal !== undefined) return refusal
     const given = text === undefined ? undefined : parseJson(text || '{}')
-    if (!isRecord(given)) return errorAnswer(context, 'bad-request', 'The body is not a JSON object.')
+    if (!isRecord(given)) return errorResponse(context, 'bad-request', 'The body is not a JSON object.')
     if (asks !== undefined) {
       const checked = route.body && parse(route.body, given)
-      if (checked?.ok === false) return errorAnswer(context, 'bad-request', checked.sentence)
+      if (checked?.ok === false) return errorResponse(context, 'bad-request', checked.sentence)
       gate.access.record(`${by} asked for ${asks}${detailsOf(checked?.value)}.`)
     }
     const body = JSON.stringify(asks === undefined ? { ...given, by } : given)

@@ -2,12 +2,12 @@ import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
 import type { Context } from 'hono'
-import type { Access, Credentials, Identified, Identity, Logins } from '../../ports/access.ts'
-import { errorAnswer } from '../answers.ts'
+import type { Access, AuthenticationResult, Credentials, Identity, Logins } from '../../ports/access.ts'
+import { errorResponse } from '../answers.ts'
 import { Cookies } from './cookies.ts'
 
 /** The identity and permissions of the client behind a request on the port. */
-export type Visitor = Identified & {
+export type Visitor = AuthenticationResult & {
   /** The name that events use for the client, such as `web:anna`. It is missing without a login. */
   readonly by?: string
   readonly mayRead: boolean
@@ -18,20 +18,20 @@ export type Visitor = Identified & {
   mayStillRead(): boolean
 }
 
-export type Gate = { readonly access: Access; readonly logins: Logins }
+export type AuthContext = { readonly access: Access; readonly logins: Logins }
 
 /** Returns the visitor in a route of the page. These routes are reached only by visitors who may read. */
 export function visitorOf(context: Context): Visitor {
   return context.env.visitor
 }
 
-export function credentialsOf(context: Context, { access }: Gate): Credentials {
+export function credentialsOf(context: Context, { access }: AuthContext): Credentials {
   return { session: new Cookies(context, access).get('session'), header: (name) => context.req.header(name) }
 }
 
-export function identifyVisitor(context: Context, gate: Gate, shown = credentialsOf(context, gate)): Visitor {
+export function identifyVisitor(context: Context, gate: AuthContext, shown = credentialsOf(context, gate)): Visitor {
   const looksLocal = isThisMachine(context.env.incoming) && !isFromOtherSite(context)
-  const isLocal = () => looksLocal && !namesOtherHost(gate.access.settings().url)
+  const isLocal = () => looksLocal && !isNonLocalUrl(gate.access.settings().url)
   const isOpen = () => {
     const { read } = gate.access.settings()
     return read === 'everybody' || (read === 'local' && isLocal())
@@ -40,7 +40,7 @@ export function identifyVisitor(context: Context, gate: Gate, shown = credential
   const { identity } = identified
   return {
     ...identified,
-    by: identity && byOf(identity),
+    by: identity && callerNameOf(identity),
     mayRead: identity !== undefined || isOpen(),
     mayInspect: identity !== undefined || (isOpen() && isLocal()),
     mayAct: identity?.role === 'operator',
@@ -52,7 +52,7 @@ export function identifyVisitor(context: Context, gate: Gate, shown = credential
  * Returns the `by` name of an identity, sanitized to fit its schema. The prefix distinguishes names from a provider
  * from local ones.
  */
-function byOf({ name, via }: Identity): string {
+function callerNameOf({ name, via }: Identity): string {
   const plain = name.replace(/[^\w.@-]/gu, '_').slice(0, 48)
   // The hash keeps two names in a non-Latin script from becoming the same row of underscores.
   const suffix = plain === name ? '' : `-${hash('sha256', name).slice(0, 6)}`
@@ -77,7 +77,7 @@ export function isThisMachine({ socket, headers, httpVersion }: IncomingMessage)
  * Reports whether `http.url` suggests a proxy in front of the port. A proxy on this machine may leave no trace in a
  * request: with a bare `proxy_pass`, nginx 1.29.7 and later uses HTTP/1.1, rewrites Host and adds no header.
  */
-function namesOtherHost(url: string | undefined): boolean {
+function isNonLocalUrl(url: string | undefined): boolean {
   return url !== undefined && !LOOPBACK_HOST.test(new URL(url).host)
 }
 
@@ -104,13 +104,13 @@ const LOGIN_NEEDED =
 
 export function loginNeeded(context: Context, { problem }: Visitor): Response {
   context.header('www-authenticate', 'Bearer realm="proxmox-watchdog"')
-  return errorAnswer(context, 'unauthorized', problem ?? LOGIN_NEEDED)
+  return errorResponse(context, 'unauthorized', problem ?? LOGIN_NEEDED)
 }
 
 /** Checks the CSRF token. Returns an error response if the request may be forged, and undefined otherwise. */
-export function refuseForgery(context: Context, { csrf }: Visitor): Response | undefined {
+export function checkCsrfToken(context: Context, { csrf }: Visitor): Response | undefined {
   const shown = context.req.header('x-csrf-token') ?? ''
   // Comparing digests keeps the timing from revealing anything about the token.
   if (csrf === undefined || hash('sha256', shown) === hash('sha256', csrf)) return undefined
-  return errorAnswer(context, 'forbidden', 'The X-CSRF-Token header is missing or out of date: reload the page.')
+  return errorResponse(context, 'forbidden', 'The X-CSRF-Token header is missing or out of date: reload the page.')
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import { fromAlertmanager } from './alertmanager.ts'
-import { CUT_NOTE } from './converted.ts'
+import { TRUNCATION_ANNOTATION } from './converted.ts'
 
 const NOW = Date.UTC(2025, 2, 1, 12)
 
@@ -117,7 +117,9 @@ describe('a payload of Alertmanager', () => {
     expect(one({ generatorURL: '' }).extra).toBeUndefined()
     const huge = one({ further: 'x'.repeat(100_000) })
     expect(JSON.stringify(huge).length).toBeLessThan(2000)
-    expect(huge.extra).toMatchObject({ [CUT_NOTE]: expect.stringMatching(/^1 fields of 100,014 .* 16,384$/) })
+    expect(huge.extra).toMatchObject({
+      [TRUNCATION_ANNOTATION]: expect.stringMatching(/^1 fields of 100,014 .* 16,384$/),
+    })
   })
 
   it('a valid Alertmanager alert is accepted alongside invalid ones', () => {
@@ -185,14 +187,15 @@ describe('a payload of Alertmanager', () => {
     expect(update.labels.path?.endsWith('…')).toBe(true)
     expect(update.annotations).toMatchObject({
       description: expect.stringMatching(/^y+…$/),
-      [CUT_NOTE]: 'labels shortened: 1 (to 1,024 characters); annotations shortened: 1 (to 8,192 characters)',
+      [TRUNCATION_ANNOTATION]:
+        'labels shortened: 1 (to 1,024 characters); annotations shortened: 1 (to 8,192 characters)',
     })
     expect(update.fingerprint).not.toBe(one({ labels: long('b'), fingerprint: undefined }).fingerprint)
     const many = Object.fromEntries(Array.from({ length: 100 }, (_, index) => [`l${index}`, 'x']))
     const cut = one({ labels: { ...many, alertname: 'X', host: 'pve1' } })
     expect(Object.keys(cut.labels)).toHaveLength(64)
     expect(cut.labels).toMatchObject({ alertname: 'X', host: 'pve1' })
-    expect(cut.annotations[CUT_NOTE]).toBe('labels left out: 38 (64 are kept)')
+    expect(cut.annotations[TRUNCATION_ANNOTATION]).toBe('labels left out: 38 (64 are kept)')
   })
 
   it('truncating a label never splits a character', () => {

@@ -3,25 +3,25 @@ import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import { isRecord } from '../../core/json.ts'
 import type { Result } from '../../core/result.ts'
 import {
-  bounded,
+  type BatchPosition,
   boundedExtra,
   type Converted,
+  coerceToString,
   type Fields,
   instantOf,
   linkOf,
-  type Part,
   rejectedWhole,
   severityOf,
   TIME_EXPECTED,
-  textsOf,
-  wordOf,
+  toStringMap,
+  truncateAlert,
 } from './converted.ts'
 
 /**
  * The top-level fields in version 4 of the payload. See
  * https://prometheus.io/docs/alerting/latest/configuration/#webhook_config
  */
-const KNOWN_OF_PAYLOAD = new Set([
+const PAYLOAD_FIELDS = new Set([
   'version',
   'groupKey',
   'truncatedAlerts',
@@ -33,25 +33,25 @@ const KNOWN_OF_PAYLOAD = new Set([
   'externalURL',
   'alerts',
 ])
-const KNOWN_OF_ALERT = new Set(['status', 'labels', 'annotations', 'startsAt', 'endsAt', 'generatorURL', 'fingerprint'])
+const ALERT_FIELDS = new Set(['status', 'labels', 'annotations', 'startsAt', 'endsAt', 'generatorURL', 'fingerprint'])
 const FINGERPRINT = /^[0-9a-f]{16}$/
 const MAX_REASONS = 5
 /** The total size limit for the payload-wide fields, which are copied into each of its alerts. */
 const MAX_SHARED_LENGTH = 1024 * 1024
 
 /** The result of converting one alert. `notes` lists the defects that did not cause it to be rejected. */
-type One = Result<{ update: AlertUpdate; notes: readonly string[] }>
+type AlertConversion = Result<{ update: AlertUpdate; notes: readonly string[] }>
 
 /**
  * Converts an Alertmanager webhook payload. Each alert is converted separately, so an invalid one does not block the
  * others.
  */
-export function fromAlertmanager(payload: unknown, nowMs: number, part?: Part): Converted {
+export function fromAlertmanager(payload: unknown, nowMs: number, part?: BatchPosition): Converted {
   if (!isRecord(payload)) return rejectedWhole('an object is expected')
   const { alerts, truncatedAlerts } = payload
   if (!Array.isArray(alerts)) return rejectedWhole('alerts: a list is expected')
   const { first, of } = part ?? { first: 0, of: alerts.length }
-  const unknown = unknownOf(payload, KNOWN_OF_PAYLOAD)
+  const unknown = unknownFields(payload, PAYLOAD_FIELDS)
   const shared = unknown && boundedExtra(unknown, MAX_SHARED_LENGTH / of)
   const incoming: AlertUpdate[] = []
   const reasons: string[] = []
@@ -60,7 +60,9 @@ export function fromAlertmanager(payload: unknown, nowMs: number, part?: Part): 
     if (reasons.length < MAX_REASONS) reasons.push(`alerts.${first + index}${why}`)
   }
   for (const [index, alert] of alerts.entries()) {
-    const one = isRecord(alert) ? alertOf(alert, payload.status, shared, nowMs) : no(': an object is expected')
+    const one = isRecord(alert)
+      ? alertOf(alert, payload.status, shared, nowMs)
+      : invalidAlert(': an object is expected')
     if (one.ok) {
       incoming.push(one.update)
       for (const note of one.notes) reason(index, note)
@@ -76,11 +78,11 @@ export function fromAlertmanager(payload: unknown, nowMs: number, part?: Part): 
   return { incoming, rejected: unread.length, reasons, ...(unread.length === 0 ? {} : { unread }) }
 }
 
-function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined, nowMs: number): One {
-  const labels = textsOf(alert.labels)
-  if (labels === undefined) return no('.labels: an object of strings is expected')
-  if (Object.keys(labels).length === 0) return no('.labels: at least one is expected')
-  const annotations = textsOf(alert.annotations)
+function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined, nowMs: number): AlertConversion {
+  const labels = toStringMap(alert.labels)
+  if (labels === undefined) return invalidAlert('.labels: an object of strings is expected')
+  if (Object.keys(labels).length === 0) return invalidAlert('.labels: at least one is expected')
+  const annotations = toStringMap(alert.annotations)
   const status = statusOf(alert.status ?? groupStatus)
   const [starts, ends] = [instantOf(alert.startsAt), instantOf(alert.endsAt)]
   const startsMs = typeof starts === 'number' ? starts : nowMs
@@ -103,7 +105,7 @@ function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined
       // The fingerprint covers the original labels, so that truncating them below cannot merge two alerts.
       fingerprint:
         typeof fingerprint === 'string' && FINGERPRINT.test(fingerprint) ? fingerprint : fingerprintOf(labels),
-      ...bounded(named(labels), annotations ?? {}),
+      ...truncateAlert(withDefaultName(labels), annotations ?? {}),
       severity: severityOf(labels.severity),
       startsMs,
       ...(status === 'resolved' ? { endsMs: typeof ends === 'number' ? ends : Math.max(nowMs, startsMs) } : {}),
@@ -116,24 +118,24 @@ function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined
 /** Parses a status in any letter case. Returns undefined for an unknown status. */
 function statusOf(value: unknown): 'firing' | 'resolved' | undefined {
   if (value === 'firing' || value === 'resolved') return value
-  const word = wordOf(value).trim().toLowerCase()
+  const word = coerceToString(value).trim().toLowerCase()
   return word === 'firing' || word === 'resolved' ? word : undefined
 }
 
 /** Adds a default `alertname`. Alertmanager accepts alerts without a name, but the watchdog requires one. */
-function named(labels: Labels): Labels {
+function withDefaultName(labels: Labels): Labels {
   return labels.alertname ? labels : { ...labels, alertname: 'unnamed' }
 }
 
 function extraOf(alert: Fields, shared: Fields | undefined, link: string | undefined): Fields | undefined {
-  const own = unknownOf(alert, KNOWN_OF_ALERT)
+  const own = unknownFields(alert, ALERT_FIELDS)
   const { generatorURL } = alert
   const odd = link === undefined && generatorURL !== undefined && generatorURL !== '' ? { generatorURL } : undefined
   if (own === undefined && shared === undefined && odd === undefined) return undefined
   return boundedExtra({ ...shared, ...own, ...odd })
 }
 
-function unknownOf(fields: Fields, known: ReadonlySet<string>): Fields | undefined {
+function unknownFields(fields: Fields, known: ReadonlySet<string>): Fields | undefined {
   let unknown: Fields | undefined
   for (const name of Object.keys(fields)) {
     if (!known.has(name)) unknown = { ...unknown, [name]: fields[name] }
@@ -146,7 +148,7 @@ function unknownOf(fields: Fields, known: ReadonlySet<string>): Fields | undefin
  * alert, so that a repeated payload yields the same notice, both here and at the other relay.
  */
 function truncationOf(payload: Fields, count: number, taken: readonly AlertUpdate[], nowMs: number): AlertUpdate {
-  const group = textsOf(payload.groupLabels) ?? {}
+  const group = toStringMap(payload.groupLabels) ?? {}
   const labels = {
     ...group,
     alertname: 'AlertmanagerTruncated',
@@ -159,12 +161,12 @@ function truncationOf(payload: Fields, count: number, taken: readonly AlertUpdat
     source: 'alertmanager',
     status: 'notice',
     fingerprint: fingerprintOf(labels),
-    ...bounded(labels, { summary }),
+    ...truncateAlert(labels, { summary }),
     severity: 'warning',
     startsMs: newestMs === 0 ? nowMs : newestMs,
   }
 }
 
-function no(sentence: string): One {
+function invalidAlert(sentence: string): AlertConversion {
   return { ok: false, sentence }
 }

@@ -1,20 +1,20 @@
-import type { AlertSeverity, Incoming, Labels } from '../../core/alert-catalog/types.ts'
+import type { AlertSeverity, InboxItem, Labels } from '../../core/alert-catalog/types.ts'
 import { isRecord } from '../../core/json.ts'
-import { grouped } from '../answers.ts'
+import { formatThousands } from '../answers.ts'
 
 /**
  * The result of converting one payload. `reasons` names each invalid field without quoting its value, even if the alert
  * was accepted anyway. `unread` holds the rejected parts, and is missing if the whole payload was rejected.
  */
 export type Converted = {
-  readonly incoming: readonly Incoming[]
+  readonly incoming: readonly InboxItem[]
   readonly rejected: number
   readonly reasons: readonly string[]
   readonly unread?: readonly unknown[]
 }
 
 /** The position of a batch in a long list: the index of its first item, and the length of the list. */
-export type Part = { readonly first: number; readonly of: number }
+export type BatchPosition = { readonly first: number; readonly of: number }
 
 export function rejectedWhole(...reasons: string[]): Converted {
   return { incoming: [], rejected: 1, reasons }
@@ -26,7 +26,7 @@ export type Fields = Readonly<Record<string, unknown>>
  * Converts any JSON value to a string, since scripts may send `98` or `true` as text. A missing value becomes the empty
  * string.
  */
-export function wordOf(value: unknown): string {
+export function coerceToString(value: unknown): string {
   if (typeof value === 'string') return value
   return value === undefined || value === null ? '' : (JSON.stringify(value) ?? '')
 }
@@ -35,16 +35,16 @@ export function wordOf(value: unknown): string {
  * Converts an object to a map of strings. Returns an empty map for a missing value, and undefined for any other
  * non-object.
  */
-export function textsOf(value: unknown): Labels | undefined {
+export function toStringMap(value: unknown): Labels | undefined {
   if (value === undefined || value === null) return {}
   if (!isRecord(value)) return undefined
   // The common case avoids a copy, because Alertmanager can send thousands of requests per second in a burst.
-  for (const name of Object.keys(value)) if (typeof value[name] !== 'string') return wordsOf(value)
+  for (const name of Object.keys(value)) if (typeof value[name] !== 'string') return stringifyValues(value)
   return value as Labels
 }
 
-function wordsOf(value: Fields): Labels {
-  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, wordOf(each)]))
+function stringifyValues(value: Fields): Labels {
+  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, coerceToString(each)]))
 }
 
 const MAX_LINK_LENGTH = 2048
@@ -59,20 +59,31 @@ export function linkOf(value: unknown): string | undefined {
 }
 
 /** Maps the severity names of other monitoring systems to the watchdog's severities. */
-const SEVERITY_WORDS = new Map<string, AlertSeverity>([
-  ...words('info', ['info', 'information', 'informational', 'notice', 'none', 'ok', 'debug', 'low']),
-  ...words('warning', ['warning', 'warn', 'minor', 'medium', 'unknown']),
-  ...words('critical', ['critical', 'crit', 'error', 'err', 'major', 'high', 'page', 'fatal', 'alert', 'disaster']),
-  ...words('emergency', ['emergency', 'emerg', 'panic']),
+const SEVERITY_BY_NAME = new Map<string, AlertSeverity>([
+  ...severityAliases('info', ['info', 'information', 'informational', 'notice', 'none', 'ok', 'debug', 'low']),
+  ...severityAliases('warning', ['warning', 'warn', 'minor', 'medium', 'unknown']),
+  ...severityAliases('critical', [
+    'critical',
+    'crit',
+    'error',
+    'err',
+    'major',
+    'high',
+    'page',
+    'fatal',
+    'alert',
+    'disaster',
+  ]),
+  ...severityAliases('emergency', ['emergency', 'emerg', 'panic']),
 ])
 
-function words(severity: AlertSeverity, list: readonly string[]): [string, AlertSeverity][] {
+function severityAliases(severity: AlertSeverity, list: readonly string[]): [string, AlertSeverity][] {
   return list.map((word) => [word, severity])
 }
 
 /** Returns the severity that a name stands for, or undefined if the name is unknown. */
 export function knownSeverity(word: string): AlertSeverity | undefined {
-  return SEVERITY_WORDS.get(word) ?? SEVERITY_WORDS.get(word.trim().toLowerCase())
+  return SEVERITY_BY_NAME.get(word) ?? SEVERITY_BY_NAME.get(word.trim().toLowerCase())
 }
 
 /**
@@ -117,7 +128,7 @@ const MAX_EXTRA_LENGTH = 16 * 1024
  * The labels and annotations that are kept first when others must be dropped, because they route, inhibit or name an
  * alert.
  */
-const FIRST = [
+const PRIORITY_KEYS = [
   'alertname',
   'severity',
   'host',
@@ -130,20 +141,23 @@ const FIRST = [
 ]
 
 /** The name of the annotation that records what was truncated, so that nothing is dropped silently. */
-export const CUT_NOTE = 'watchdog_cut'
+export const TRUNCATION_ANNOTATION = 'watchdog_cut'
 
 /** Truncates the labels and annotations of an alert to a size that suits the database, notifications and the page. */
-export function bounded(
+export function truncateAlert(
   labels: Labels,
   annotations: Labels,
 ): { readonly labels: Labels; readonly annotations: Labels } {
-  const keptLabels = within(labels, OF_LABELS)
-  const keptAnnotations = within(annotations, OF_ANNOTATIONS)
-  const notes = [...noteOf(keptLabels, 'labels', OF_LABELS), ...noteOf(keptAnnotations, 'annotations', OF_ANNOTATIONS)]
+  const keptLabels = truncateMap(labels, OF_LABELS)
+  const keptAnnotations = truncateMap(annotations, OF_ANNOTATIONS)
+  const notes = [
+    ...truncationNotes(keptLabels, 'labels', OF_LABELS),
+    ...truncationNotes(keptAnnotations, 'annotations', OF_ANNOTATIONS),
+  ]
   if (notes.length === 0) return { labels, annotations }
   return {
     labels: keptLabels.map,
-    annotations: { ...keptAnnotations.map, [CUT_NOTE]: notes.join('; ') },
+    annotations: { ...keptAnnotations.map, [TRUNCATION_ANNOTATION]: notes.join('; ') },
   }
 }
 
@@ -155,8 +169,8 @@ export function boundedExtra(
   const { length } = JSON.stringify(extra)
   const max = Math.floor(Math.min(room, MAX_EXTRA_LENGTH))
   if (length <= max) return extra
-  const fields = `${Object.keys(extra).length} fields of ${grouped(length)} characters`
-  return { [CUT_NOTE]: `${fields} were left out: the limit is ${grouped(max)}` }
+  const fields = `${Object.keys(extra).length} fields of ${formatThousands(length)} characters`
+  return { [TRUNCATION_ANNOTATION]: `${fields} were left out: the limit is ${formatThousands(max)}` }
 }
 
 /** Truncates text to at most `max` characters, ending in an ellipsis. It never splits a surrogate pair. */
@@ -166,17 +180,17 @@ export function shortened(text: string, max: number): string {
   return `${text.slice(0, end)}…`
 }
 
-type Within = { readonly map: Labels; readonly left: number; readonly cut: number }
+type TruncatedMap = { readonly map: Labels; readonly left: number; readonly cut: number }
 
-function within(map: Labels, { max, nameLength, valueLength }: Bounds): Within {
+function truncateMap(map: Labels, { max, nameLength, valueLength }: Bounds): TruncatedMap {
   const names = Object.keys(map)
   const fits =
     names.length <= max &&
     names.every((name) => name.length <= nameLength && (map[name] as string).length <= valueLength)
   if (fits) return { map, left: 0, cut: 0 }
   const inOrder = [
-    ...FIRST.filter((name) => Object.hasOwn(map, name)),
-    ...names.filter((name) => !FIRST.includes(name)),
+    ...PRIORITY_KEYS.filter((name) => Object.hasOwn(map, name)),
+    ...names.filter((name) => !PRIORITY_KEYS.includes(name)),
   ]
   let cut = 0
   const kept = inOrder.slice(0, max).map((name) => {
@@ -187,9 +201,9 @@ function within(map: Labels, { max, nameLength, valueLength }: Bounds): Within {
   return { map: Object.fromEntries(kept), left: names.length - kept.length, cut }
 }
 
-function noteOf({ left, cut }: Within, what: string, { max, valueLength }: Bounds): string[] {
+function truncationNotes({ left, cut }: TruncatedMap, what: string, { max, valueLength }: Bounds): string[] {
   return [
     ...(left === 0 ? [] : [`${what} left out: ${left} (${max} are kept)`]),
-    ...(cut === 0 ? [] : [`${what} shortened: ${cut} (to ${grouped(valueLength)} characters)`]),
+    ...(cut === 0 ? [] : [`${what} shortened: ${cut} (to ${formatThousands(valueLength)} characters)`]),
   ]
 }

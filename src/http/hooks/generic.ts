@@ -4,29 +4,33 @@ import { isRecord } from '../../core/json.ts'
 import { parse } from '../answers.ts'
 import { fromAlertmanager } from './alertmanager.ts'
 import {
-  bounded,
+  type BatchPosition,
   type Converted,
+  coerceToString,
   type Fields,
   instantOf,
   knownSeverity,
   linkOf,
-  type Part,
   rejectedWhole,
   shortened,
-  textsOf,
-  wordOf,
+  toStringMap,
+  truncateAlert,
 } from './converted.ts'
 
 const MAX_TITLE = 255
 
 /** Converts one generic alert or a list of them. Each is validated separately. */
-export function fromGeneric(payload: unknown, nowMs: number, { first }: Pick<Part, 'first'> = { first: 0 }): Converted {
+export function fromGeneric(
+  payload: unknown,
+  nowMs: number,
+  { first }: Pick<BatchPosition, 'first'> = { first: 0 },
+): Converted {
   // Grafana and other programs send Alertmanager's format to whatever URL they are given.
   if (isRecord(payload) && payload.title === undefined && Array.isArray(payload.alerts)) {
     return fromAlertmanager(payload, nowMs)
   }
-  if (!Array.isArray(payload) || payload.length === 0) return oneOf(payload, nowMs)
-  const all = payload.map((each) => ({ each, read: oneOf(each, nowMs) }))
+  if (!Array.isArray(payload) || payload.length === 0) return convertAlert(payload, nowMs)
+  const all = payload.map((each) => ({ each, read: convertAlert(each, nowMs) }))
   const unread = all.flatMap(({ each, read }) => (read.incoming.length === 0 ? [each] : []))
   return {
     incoming: all.flatMap(({ read }) => read.incoming),
@@ -40,9 +44,9 @@ export function fromGeneric(payload: unknown, nowMs: number, { first }: Pick<Par
  * Converts one alert in the watchdog's own format. Invalid fields are reported, because a misspelled one could go
  * unnoticed for years, but the alert is still accepted.
  */
-function oneOf(payload: unknown, nowMs: number): Converted {
+function convertAlert(payload: unknown, nowMs: number): Converted {
   const strict = parse(genericAlert, payload)
-  const given = strict.ok ? strict.value : looselyRead(payload)
+  const given = strict.ok ? strict.value : parseLeniently(payload)
   const reasons = strict.ok ? [] : [strict.sentence.replace(/\.$/, '')]
   if (given === undefined) return rejectedWhole(...reasons)
   const { status, title, summary, description, runbookUrl, link, startsAt, endsAt } = given
@@ -64,7 +68,7 @@ function oneOf(payload: unknown, nowMs: number): Converted {
     source: 'generic' as const,
     status,
     fingerprint: fingerprintOf(labels),
-    ...bounded(labels, annotations),
+    ...truncateAlert(labels, annotations),
     severity: severity ?? 'warning',
     startsMs,
     ...(status === 'resolved' ? { endsMs: typeof ends === 'number' ? ends : Math.max(nowMs, startsMs) } : {}),
@@ -75,20 +79,20 @@ function oneOf(payload: unknown, nowMs: number): Converted {
 }
 
 const STATUSES = ['firing', 'resolved', 'notice'] as const
-const KNOWN = new Set(Object.keys(genericAlert.shape))
+const KNOWN_FIELDS = new Set(Object.keys(genericAlert.shape))
 /** The top-level fields that become labels, because they distinguish alerts with the same title. */
-const OF_IDENTITY = ['host', 'hostname', 'instance', 'cluster', 'node', 'service']
+const IDENTITY_FIELDS = ['host', 'hostname', 'instance', 'cluster', 'node', 'service']
 
 /**
  * Reads an alert that does not match the schema, keeping unknown fields as annotations. Returns undefined if no name
  * can be found.
  */
-function looselyRead(written: unknown): GenericAlert | undefined {
+function parseLeniently(written: unknown): GenericAlert | undefined {
   if (!isRecord(written)) return undefined
-  const payload = inOurLetters(written)
-  const text = (name: string) => wordOf(payload[name]).trim() || undefined
-  const given = textsOf(payload.labels)
-  const beside = OF_IDENTITY.flatMap((name) => (text(name) === undefined ? [] : [[name, text(name) as string]]))
+  const payload = normalizeFieldNames(written)
+  const text = (name: string) => coerceToString(payload[name]).trim() || undefined
+  const given = toStringMap(payload.labels)
+  const beside = IDENTITY_FIELDS.flatMap((name) => (text(name) === undefined ? [] : [[name, text(name) as string]]))
   const labels = beside.length === 0 ? given : { ...Object.fromEntries(beside), ...given }
   const description = text('description') ?? text('message') ?? text('text') ?? text('msg')
   const title =
@@ -101,8 +105,8 @@ function looselyRead(written: unknown): GenericAlert | undefined {
   if (title === undefined && !labels?.alertname) return undefined
   const status = STATUSES.find((one) => one === text('status')?.toLowerCase())
   const [link, runbookUrl] = [linkOf(payload.link), linkOf(payload.runbookUrl)]
-  const homeless = {
-    ...unknownOf(payload),
+  const extraAnnotations = {
+    ...unknownFields(payload),
     ...(given === undefined ? { labels: text('labels') } : {}),
     ...(status === undefined ? { status: text('status') } : {}),
     ...(link === undefined ? { link: text('link') } : {}),
@@ -115,7 +119,7 @@ function looselyRead(written: unknown): GenericAlert | undefined {
     severity: text('severity'),
     summary: text('summary'),
     description,
-    annotations: { ...textsOf(payload.annotations), ...withoutGaps(homeless) },
+    annotations: { ...toStringMap(payload.annotations), ...withoutEmptyValues(extraAnnotations) },
     link,
     runbookUrl,
     startsAt: payload.startsAt as string | undefined,
@@ -124,22 +128,24 @@ function looselyRead(written: unknown): GenericAlert | undefined {
 }
 
 /** Normalizes field names, so that `Title` becomes `title` and `starts_at` becomes `startsAt`. */
-function inOurLetters(payload: Fields): Fields {
+function normalizeFieldNames(payload: Fields): Fields {
   const plain = (name: string) => name.toLowerCase().replaceAll(/[-_]/g, '')
   const entries = Object.entries(payload).map(([name, value]) => {
-    const known = [...KNOWN, ...OF_IDENTITY, 'alertname', 'message'].find((one) => plain(one) === plain(name))
+    const known = [...KNOWN_FIELDS, ...IDENTITY_FIELDS, 'alertname', 'message'].find(
+      (one) => plain(one) === plain(name),
+    )
     return [known === undefined || Object.hasOwn(payload, known) ? name : known, value]
   })
   return Object.fromEntries(entries)
 }
 
-function unknownOf(payload: Fields): Record<string, string> {
-  const strangers = Object.entries(payload).filter(
-    ([name]) => name !== '' && !KNOWN.has(name) && !OF_IDENTITY.includes(name),
+function unknownFields(payload: Fields): Record<string, string> {
+  const unknownEntries = Object.entries(payload).filter(
+    ([name]) => name !== '' && !KNOWN_FIELDS.has(name) && !IDENTITY_FIELDS.includes(name),
   )
-  return Object.fromEntries(strangers.map(([name, value]) => [name, wordOf(value)]))
+  return Object.fromEntries(unknownEntries.map(([name, value]) => [name, coerceToString(value)]))
 }
 
-function withoutGaps(texts: Readonly<Record<string, string | undefined>>): Record<string, string> {
+function withoutEmptyValues(texts: Readonly<Record<string, string | undefined>>): Record<string, string> {
   return Object.fromEntries(Object.entries(texts).flatMap(([name, text]) => (text ? [[name, text]] : [])))
 }

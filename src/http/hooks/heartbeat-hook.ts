@@ -2,15 +2,15 @@ import { heartbeatBody } from '../../api/hooks.ts'
 import { isRecord } from '../../core/json.ts'
 import type { HeartbeatIn } from '../../ports/alerting.ts'
 import { bodyTooLarge, parse } from '../answers.ts'
-import { shortened, wordOf } from './converted.ts'
-import type { Hook, HookTaking } from './hook.ts'
+import { coerceToString, shortened } from './converted.ts'
+import type { Hook, HookContext } from './hook.ts'
 import { accepted, type HookReply, refusal, unavailable } from './hook.ts'
 import { parseBody } from './parse-body.ts'
 
 const MAX_BODY_BYTES = 64 * 1024
 const MAX_REASONS = 100
 const MAX_REASON = 2000
-const ILL = /^(?:ill|fail\w*|down|err\w*|bad|critical|not ok|false)$/i
+const UNHEALTHY_STATUS = /^(?:ill|fail\w*|down|err\w*|bad|critical|not ok|false)$/i
 
 /**
  * The hook at `/heartbeats/NAME`. Any request counts as a heartbeat. Its body may report that the sender is unhealthy,
@@ -25,12 +25,12 @@ export const heartbeatHook: Hook = {
     gate.checkHeartbeat === undefined
       ? gate.check?.(authorization, token)
       : gate.checkHeartbeat(name, authorization, token),
-  take: takeHeartbeat,
+  take: handleHeartbeat,
 }
 
 /** Records a heartbeat. A request with an oversized body still proves that the sender is alive. */
-async function takeHeartbeat({ alerting, call, bytes, excess }: HookTaking): Promise<HookReply> {
-  const read = beatIn(bytes, call)
+async function handleHeartbeat({ alerting, call, bytes, excess }: HookContext): Promise<HookReply> {
+  const read = parseHeartbeat(bytes, call)
   const { beat } = read
   const wrong = excess === undefined ? read.wrong : `${bodyTooLarge(excess.size, excess.maxBytes)}.`
   const answer = await alerting.heartbeat(call.name, beat)
@@ -40,7 +40,10 @@ async function takeHeartbeat({ alerting, call, bytes, excess }: HookTaking): Pro
 }
 
 /** Reads a heartbeat from any body, even an invalid one. The sender counts as unhealthy only if it says so. */
-function beatIn(bytes: Buffer, { form }: HookTaking['call']): { readonly beat: HeartbeatIn; readonly wrong?: string } {
+function parseHeartbeat(
+  bytes: Buffer,
+  { form }: HookContext['call'],
+): { readonly beat: HeartbeatIn; readonly wrong?: string } {
   if (bytes.length === 0) return { beat: { well: true, reasons: [] } }
   const said = parseBody(bytes, form)
   const strict = parse(heartbeatBody, said.ok ? said.value : undefined)
@@ -51,9 +54,9 @@ function beatIn(bytes: Buffer, { form }: HookTaking['call']): { readonly beat: H
   const wrong = `Its body was not understood: ${said.ok ? strict.sentence : said.sentence}`
   const fields = said.ok && isRecord(said.value) ? said.value : {}
   // A truncated body may still contain the status.
-  const status = wordOf(fields.status) || (/status["']?\s*[:=]\s*["']?([\w ]+)/i.exec(said.text)?.[1] ?? '')
+  const status = coerceToString(fields.status) || (/status["']?\s*[:=]\s*["']?([\w ]+)/i.exec(said.text)?.[1] ?? '')
   const reasons = (Array.isArray(fields.reasons) ? fields.reasons : [fields.reasons])
-    .map((reason) => shortened(wordOf(reason), MAX_REASON))
+    .map((reason) => shortened(coerceToString(reason), MAX_REASON))
     .filter((reason) => reason !== '')
-  return { wrong, beat: { well: !ILL.test(status.trim()), reasons: reasons.slice(0, MAX_REASONS) } }
+  return { wrong, beat: { well: !UNHEALTHY_STATUS.test(status.trim()), reasons: reasons.slice(0, MAX_REASONS) } }
 }

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import { API_ERRORS, type ApiErrorCode } from '../../api/errors.ts'
-import type { Alerting, HookGate } from '../../ports/alerting.ts'
-import type { BodyForm } from './parse-body.ts'
+import type { Alerting, WebhookAuth } from '../../ports/alerting.ts'
+import type { BodyEncoding } from './parse-body.ts'
 
 /** The parts of a hook request that are known before its body is read. */
 export type HookCall = {
@@ -10,22 +10,22 @@ export type HookCall = {
   readonly authorization: string | undefined
   /** The value of `?token=`. */
   readonly token: string | undefined
-  readonly form: BodyForm
+  readonly form: BodyEncoding
   /** The address of the client, followed by its User-Agent header. */
   readonly from?: string | undefined
   readonly agent?: string | undefined
 }
 
 /** Describes an oversized body. `skipped` is the number of alerts that did not fit, if they could be counted. */
-export type Excess = { readonly size: number; readonly maxBytes: number; readonly skipped?: number | undefined }
+export type OversizedBody = { readonly size: number; readonly maxBytes: number; readonly skipped?: number | undefined }
 
-export type HookTaking = {
+export type HookContext = {
   readonly alerting: Alerting
   readonly nowMs: number
   readonly call: HookCall
   readonly bytes: Buffer
   /** This is set if the body was too large. `bytes` then holds only the part that fits. */
-  readonly excess?: Excess | undefined
+  readonly excess?: OversizedBody | undefined
 }
 
 /** An endpoint through which other programs submit data. */
@@ -38,13 +38,13 @@ export type Hook = {
   /** The maximum size of the body. It defaults to the limit of the gate. */
   readonly maxBodyBytes?: number
   /** Reports whether the client is authorized. Returns undefined if the hook is disabled. */
-  admits(gate: HookGate, call: HookCall): boolean | undefined
-  take(taking: HookTaking): HookReply | Promise<HookReply>
+  admits(gate: WebhookAuth, call: HookCall): boolean | undefined
+  take(taking: HookContext): HookReply | Promise<HookReply>
   /**
    * Handles an authorized request that could not be read. `bytes` holds whatever arrived of its body, and `isWhole` is
    * false if the request was cut off.
    */
-  lost?(taking: HookTaking, why: string, isWhole: boolean): Promise<void>
+  lost?(taking: HookContext, why: string, isWhole: boolean): Promise<void>
 }
 
 /** The result under which a hook request is counted. A partly accepted payload counts as both accepted and invalid. */

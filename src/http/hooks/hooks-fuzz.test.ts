@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { FakeAlerting, fakeGate, HOOK_TOKEN } from '../../../test/faces/fake-alerting.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
-import { type Serving, serving } from '../../../test/faces/serving.ts'
+import { startTestServer, type TestServer } from '../../../test/faces/serving.ts'
 import type { AlertUpdate } from '../../core/alert-catalog/types.ts'
 import { fromAlertmanager } from './alertmanager.ts'
 import { fromGeneric } from './generic.ts'
@@ -116,12 +116,12 @@ describe('any JSON', () => {
 })
 
 describe('any body on a real socket', () => {
-  let served: Serving
+  let served: TestServer
   const alerting = new FakeAlerting()
   beforeAll(async () => {
     const daemon = new FakeDaemon()
     daemon.alerting = alerting
-    served = await serving(daemon, () => fakeGate())
+    served = await startTestServer(daemon, () => fakeGate())
   })
   afterAll(() => served.close())
 

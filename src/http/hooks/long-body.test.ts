@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { LongBody } from './long-body.ts'
+import { JsonTruncator } from './long-body.ts'
 
 /** Returns what is kept of a body that arrives in chunks of `step` bytes. */
 function fitted(text: string, maxBytes: number, step = 1000) {
-  const body = new LongBody(maxBytes)
+  const body = new JsonTruncator(maxBytes)
   const bytes = Buffer.from(text)
   for (let at = 0; at < bytes.length; at += step) body.add(bytes.subarray(at, at + step))
   const left = body.end()

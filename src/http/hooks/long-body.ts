@@ -19,10 +19,10 @@ const ELLIPSIS = Buffer.from('…')
  * truncated, and list elements (the alerts of a payload) that do not fit are dropped whole. The surrounding structure
  * is kept, so valid JSON stays valid.
  */
-export class LongBody {
+export class JsonTruncator {
   readonly #maxBytes: number
   readonly #kept: Buffer
-  #at = 0
+  #offset = 0
   #skipped = 0
 
   #depth = 0
@@ -33,7 +33,7 @@ export class LongBody {
   #listDepth = 0
   #elementAt = 0
   #hasElements = false
-  #skips = false
+  #isSkipping = false
 
   #quoted = false
   #textBytes = 0
@@ -57,8 +57,8 @@ export class LongBody {
   add(chunk: Buffer): void {
     for (let index = 0; index < chunk.length; index += 1) {
       const byte = chunk[index] as number
-      if (this.#quoted) this.#takeText(byte)
-      else this.#take(byte)
+      if (this.#quoted) this.#scanStringByte(byte)
+      else this.#scanByte(byte)
     }
   }
 
@@ -68,17 +68,17 @@ export class LongBody {
    */
   end(): Buffer {
     if (this.#listDepth > 0) {
-      this.#at = this.#elementAt
-      this.#skips = false
+      this.#offset = this.#elementAt
+      this.#isSkipping = false
       const isWithin = this.#listDepth > 1
       this.#listDepth = 0
       this.#put(LIST_END)
       if (isWithin) this.#put(OBJECT_END)
     }
-    return this.#kept.subarray(0, this.#at)
+    return this.#kept.subarray(0, this.#offset)
   }
 
-  #take(byte: number): void {
+  #scanByte(byte: number): void {
     if (byte === QUOTE) {
       this.#quoted = true
       this.#textBytes = 0
@@ -97,13 +97,13 @@ export class LongBody {
       this.#depth -= 1
     } else if (byte === COMMA && this.#depth === this.#listDepth && this.#depth > 0) {
       this.#endElement()
-      this.#elementAt = this.#at
+      this.#elementAt = this.#offset
       if (!this.#hasElements) return
     }
     this.#put(byte)
   }
 
-  #takeText(byte: number): void {
+  #scanStringByte(byte: number): void {
     const mayCut = this.#escape === 0 && (byte & 0xc0) !== 0x80
     if (this.#escape === 0 && byte === QUOTE) {
       this.#quoted = false
@@ -121,26 +121,26 @@ export class LongBody {
 
   #beginList(): void {
     this.#listDepth = this.#depth
-    this.#elementAt = this.#at
+    this.#elementAt = this.#offset
     this.#hasElements = false
   }
 
   #endElement(): void {
-    if (!this.#skips) this.#hasElements = true
-    this.#skips = false
+    if (!this.#isSkipping) this.#hasElements = true
+    this.#isSkipping = false
   }
 
   #put(byte: number): void {
-    if (this.#skips) return
+    if (this.#isSkipping) return
     const isInList = this.#listDepth > 0
     const reserved = isInList ? Math.min(MAX_REST_BYTES, this.#maxBytes / 8) : 0
-    if (this.#at < this.#maxBytes - reserved) {
-      this.#kept[this.#at] = byte
-      this.#at += 1
+    if (this.#offset < this.#maxBytes - reserved) {
+      this.#kept[this.#offset] = byte
+      this.#offset += 1
     } else if (isInList) {
-      this.#skips = true
+      this.#isSkipping = true
       this.#skipped += 1
-      this.#at = this.#elementAt
+      this.#offset = this.#elementAt
     }
   }
 }

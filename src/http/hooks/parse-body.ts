@@ -12,9 +12,10 @@ export const MAX_NESTING = 32
  */
 export type ParsedBody = Result<{ value: unknown; notes: readonly string[]; text: string }, Failure<{ text: string }>>
 
-const REPAIRED = 'the body is not JSON: its strings contain raw line breaks or lone backslashes, which were repaired'
+const ESCAPES_REPAIRED_NOTE =
+  'the body is not JSON: its strings contain raw line breaks or lone backslashes, which were repaired'
 
-const LOOSE =
+const SYNTAX_REPAIRED_NOTE =
   'the body is not JSON: it has quotes other than ", a trailing comma, or unquoted words, which were repaired'
 
 /**
@@ -22,24 +23,24 @@ const LOOSE =
  * inserted unescaped text. Nesting is checked before parsing, because a few megabytes of brackets would become millions
  * of arrays. Error messages never quote the body.
  */
-export function parseBody(bytes: Buffer, form: BodyForm = {}): ParsedBody {
+export function parseBody(bytes: Buffer, form: BodyEncoding = {}): ParsedBody {
   const text = textOfBody(bytes, form)
-  const no = (sentence: string) => ({ ok: false, sentence, text }) as const
+  const parseFailure = (sentence: string) => ({ ok: false, sentence, text }) as const
   if (text.trim() === '') {
-    return no('The body is empty. A redirect can drop the body of a POST, so send it to the final URL.')
+    return parseFailure('The body is empty. A redirect can drop the body of a POST, so send it to the final URL.')
   }
-  if (nestsTooDeep(text)) return no(`The body nests deeper than ${MAX_NESTING} levels.`)
+  if (nestsTooDeep(text)) return parseFailure(`The body nests deeper than ${MAX_NESTING} levels.`)
   try {
     return { ok: true, value: JSON.parse(text), notes: [], text }
   } catch (error) {
-    const repaired = parseJson(escaped(text))
-    if (repaired !== undefined) return { ok: true, value: repaired, notes: [REPAIRED], text }
-    const loose = text.length <= MAX_LOOSE && /^\s*[[{]/.test(text) ? parseJson(strict(text)) : undefined
-    if (loose !== undefined) return { ok: true, value: loose, notes: [LOOSE], text }
-    const fields = partsIn(text, form.type) ?? formIn(text)
+    const repaired = parseJson(repairEscapes(text))
+    if (repaired !== undefined) return { ok: true, value: repaired, notes: [ESCAPES_REPAIRED_NOTE], text }
+    const loose = text.length <= MAX_LENIENT_LENGTH && /^\s*[[{]/.test(text) ? parseJson(toStrictJson(text)) : undefined
+    if (loose !== undefined) return { ok: true, value: loose, notes: [SYNTAX_REPAIRED_NOTE], text }
+    const fields = parseMultipart(text, form.type) ?? parseUrlEncoded(text)
     if (fields !== undefined) return { ok: true, value: fields, notes: [], text }
     const place = /at position (\d+)/.exec((error as Error).message)?.[1]
-    return no(`The body is not JSON${place === undefined ? '' : ` (at character ${Number(place) + 1})`}.`)
+    return parseFailure(`The body is not JSON${place === undefined ? '' : ` (at character ${Number(place) + 1})`}.`)
   }
 }
 
@@ -62,7 +63,7 @@ function nestsTooDeep(text: string): boolean {
 }
 
 /** Escapes the control characters and stray backslashes inside the strings of a JSON text. */
-function escaped(text: string): string {
+function repairEscapes(text: string): string {
   const pieces: string[] = []
   let copied = 0
   let quoted = false
@@ -84,13 +85,13 @@ function escaped(text: string): string {
 }
 
 /** Longer bodies are not parsed leniently, because they come from programs and are not written by hand. */
-const MAX_LOOSE = 256 * 1024
-const TEXT = /"(?:[^"\\]|\\.)*"|'((?:[^'\\]|\\.)*)'|[“”„]([^“”„"]*)[“”]/
-const LOOSE_PARTS = new RegExp(
-  `${TEXT.source}|,(?=\\s*[}\\]])|(?<=[{,]\\s*)[A-Za-z_]\\w*(?=\\s*:)|(?<=[:,[]\\s*)[A-Za-z][\\w-]*(?=\\s*[,}\\]])`,
+const MAX_LENIENT_LENGTH = 256 * 1024
+const STRING_LITERAL = /"(?:[^"\\]|\\.)*"|'((?:[^'\\]|\\.)*)'|[“”„]([^“”„"]*)[“”]/
+const LENIENT_TOKENS = new RegExp(
+  `${STRING_LITERAL.source}|,(?=\\s*[}\\]])|(?<=[{,]\\s*)[A-Za-z_]\\w*(?=\\s*:)|(?<=[:,[]\\s*)[A-Za-z][\\w-]*(?=\\s*[,}\\]])`,
   'g',
 )
-const WORDS: Readonly<Record<string, string>> = {
+const JSON_KEYWORDS: Readonly<Record<string, string>> = {
   True: 'true',
   False: 'false',
   None: 'null',
@@ -100,17 +101,17 @@ const WORDS: Readonly<Record<string, string>> = {
 }
 
 /** Converts a Python or JavaScript literal, such as `{'title': 'x', ok: True,}`, to JSON. */
-function strict(text: string): string {
-  return text.replace(LOOSE_PARTS, (part, single?: string, curly?: string) => {
+function toStrictJson(text: string): string {
+  return text.replace(LENIENT_TOKENS, (part, single?: string, curly?: string) => {
     const inner = single ?? curly
     if (inner !== undefined) return `"${inner.replaceAll("\\'", "'").replaceAll(/(?<!\\)"/g, '\\"')}"`
     if (part === ',') return ''
-    return part.startsWith('"') ? part : (WORDS[part] ?? `"${part}"`)
+    return part.startsWith('"') ? part : (JSON_KEYWORDS[part] ?? `"${part}"`)
   })
 }
 
 /** Parses the fields of `multipart/form-data`, as `curl --form` sends them. */
-function partsIn(text: string, type = ''): Readonly<Record<string, unknown>> | undefined {
+function parseMultipart(text: string, type = ''): Readonly<Record<string, unknown>> | undefined {
   const boundary = /^multipart\/form-data\b.*\bboundary="?([^";]+)/i.exec(type)?.[1]
   if (boundary === undefined) return undefined
   const fields = text.split(`--${boundary}`).flatMap((part) => {
@@ -118,7 +119,7 @@ function partsIn(text: string, type = ''): Readonly<Record<string, unknown>> | u
     const name = /\bname="([^"]+)"/i.exec(head)?.[1]
     return name === undefined ? [] : [[name, lines.join('\n\n').replace(/\r?\n$/, '')] as const]
   })
-  return fields.length === 0 ? undefined : nested(fields)
+  return fields.length === 0 ? undefined : nestFormFields(fields)
 }
 
 const FIELD = /^([\w.-]{1,60})(?:\[([\w.-]{1,60})\])?=/
@@ -126,14 +127,14 @@ const FIELD = /^([\w.-]{1,60})(?:\[([\w.-]{1,60})\])?=/
 /**
  * Parses a URL-encoded form, such as `title=Disk+full&labels[host]=nas`, or one whose only field is a JSON `payload`.
  */
-function formIn(text: string): Readonly<Record<string, unknown>> | undefined {
+function parseUrlEncoded(text: string): Readonly<Record<string, unknown>> | undefined {
   const parts = text.trim().split('&')
   if (!parts.every((part) => FIELD.test(part.replace(/%5B/i, '[').replace(/%5D/i, ']')))) return undefined
-  return nested(new URLSearchParams(text.trim()))
+  return nestFormFields(new URLSearchParams(text.trim()))
 }
 
 /** Builds an object from form fields, so that `labels[host]` becomes the `host` property of `labels`. */
-function nested(given: Iterable<readonly [string, string]>): Readonly<Record<string, unknown>> {
+function nestFormFields(given: Iterable<readonly [string, string]>): Readonly<Record<string, unknown>> {
   const fields = new Map<string, string | Map<string, string>>()
   for (const [name, value] of given) {
     const [, outer = name, inner] = FIELD.exec(`${name}=`) ?? []
@@ -152,7 +153,7 @@ function nested(given: Iterable<readonly [string, string]>): Readonly<Record<str
 }
 
 /** The content type and encoding that the headers declare for a body. */
-export type BodyForm = { readonly type?: string | undefined; readonly encoding?: string | undefined }
+export type BodyEncoding = { readonly type?: string | undefined; readonly encoding?: string | undefined }
 
 const MAX_UNPACKED_BYTES = 16 * 1024 * 1024
 
@@ -161,17 +162,17 @@ const MAX_UNPACKED_BYTES = 16 * 1024 * 1024
  * declaring it. A declared charset is therefore used only if the bytes are valid in it. Invalid UTF-8 is read as
  * Windows-1252, in which every byte is a character.
  */
-function textOfBody(packed: Buffer, { type = '', encoding = '' }: BodyForm): string {
-  const bytes = /gzip|deflate/i.test(encoding) ? unpacked(packed) : packed
+function textOfBody(packed: Buffer, { type = '', encoding = '' }: BodyEncoding): string {
+  const bytes = /gzip|deflate/i.test(encoding) ? decompress(packed) : packed
   const declared = /charset\s*=\s*"?([\w:.-]+)/i.exec(type)?.[1]
-  const charset = markedAs(bytes) ?? (declared === undefined || /^utf-?8$/i.test(declared) ? undefined : declared)
+  const charset = detectUtf16(bytes) ?? (declared === undefined || /^utf-?8$/i.test(declared) ? undefined : declared)
   const read = charset === undefined ? undefined : decoded(bytes, charset)
   if (read !== undefined) return read
   return isUtf8(bytes) ? bytes.toString('utf8').replace(/^\uFEFF/, '') : (decoded(bytes, 'windows-1252') ?? '')
 }
 
 /** Detects UTF-16 by its byte order mark, or by the zero byte next to each ASCII character. */
-function markedAs(bytes: Buffer): string | undefined {
+function detectUtf16(bytes: Buffer): string | undefined {
   const [first, second] = bytes
   if (bytes.length < 2 || first === undefined || second === undefined) return undefined
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le'
@@ -187,7 +188,7 @@ function decoded(bytes: Buffer, charset: string): string | undefined {
   }
 }
 
-function unpacked(bytes: Buffer): Buffer {
+function decompress(bytes: Buffer): Buffer {
   try {
     return unzipSync(bytes, { maxOutputLength: MAX_UNPACKED_BYTES })
   } catch {

@@ -2,21 +2,21 @@ import type { AlertUpdate } from '../../core/alert-catalog/types.ts'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import { isRecord } from '../../core/json.ts'
 import {
-  bounded,
   boundedExtra,
   type Converted,
+  coerceToString,
   type Fields,
   rejectedWhole,
   severityOf,
   shortened,
-  wordOf,
+  truncateAlert,
 } from './converted.ts'
 
-const KNOWN = new Set(['title', 'message', 'severity', 'timestamp', 'fields'])
+const KNOWN_FIELDS = new Set(['title', 'message', 'severity', 'timestamp', 'fields'])
 const MAX_TITLE_LENGTH = 200
 
 /** Maps each notification type to two alert names: the normal one, and the one for severity `error`. */
-const NAMES = new Map<string, readonly [string, string]>([
+const ALERT_NAMES = new Map<string, readonly [string, string]>([
   ['vzdump', ['ProxmoxBackup', 'ProxmoxBackupFailed']],
   ['replication', ['ProxmoxReplication', 'ProxmoxReplicationFailed']],
   ['fencing', ['ProxmoxFencing', 'ProxmoxFencing']],
@@ -33,7 +33,7 @@ const NAMES = new Map<string, readonly [string, string]>([
 export function fromProxmox(payload: unknown, nowMs: number): Converted {
   if (!isRecord(payload))
     return rejectedWhole('an object is expected: paste the template of docs/hooks.md into the target')
-  const text = wordOf(payload.message).trim()
+  const text = coerceToString(payload.message).trim()
   const title = titleOf(payload.title, text)
   if (title === '') return rejectedWhole('title and message are both missing: use the template in docs/hooks.md')
   const fields = fieldLabels(payload.fields)
@@ -52,7 +52,7 @@ function noticeOf(
   fields: Readonly<Record<string, string>>,
   startsMs: number,
 ): AlertUpdate {
-  const word = wordOf(payload.severity) || 'unknown'
+  const word = coerceToString(payload.severity) || 'unknown'
   const labels = {
     ...fields,
     alertname: nameOf(fields.type, word),
@@ -63,7 +63,7 @@ function noticeOf(
   }
   const unknown = Object.fromEntries(
     Object.entries(payload).filter(
-      ([name, value]) => !KNOWN.has(name) || (name === 'fields' && typeof value === 'string'),
+      ([name, value]) => !KNOWN_FIELDS.has(name) || (name === 'fields' && typeof value === 'string'),
     ),
   )
   return {
@@ -71,7 +71,7 @@ function noticeOf(
     source: 'proxmox',
     status: 'notice',
     fingerprint: fingerprintOf(labels),
-    ...bounded(labels, { summary: title, ...(message === '' ? {} : { description: message }) }),
+    ...truncateAlert(labels, { summary: title, ...(message === '' ? {} : { description: message }) }),
     severity: severityOf(word),
     startsMs,
     ...(Object.keys(unknown).length === 0 ? {} : { extra: boundedExtra(unknown) }),
@@ -79,14 +79,14 @@ function noticeOf(
 }
 
 function titleOf(title: unknown, message: string): string {
-  const given = wordOf(title).trim()
+  const given = coerceToString(title).trim()
   return given === '' ? (message.split('\n')[0] ?? '').trim() : given
 }
 
 function nameOf(type: string | undefined, severity: string): string {
   if (type === undefined || type === '') return 'ProxmoxNotification'
   const failed = severity.trim().toLowerCase() === 'error'
-  const known = NAMES.get(type)
+  const known = ALERT_NAMES.get(type)
   if (known !== undefined) return known[failed ? 1 : 0]
   const words = type.split(/[^A-Za-z0-9]+/).map((word) => word.slice(0, 1).toUpperCase() + word.slice(1))
   return `Proxmox${words.join('')}${failed ? 'Failed' : ''}`
@@ -97,7 +97,7 @@ function fieldLabels(fields: unknown): Record<string, string> | undefined {
   if (fields === undefined || fields === null) return {}
   if (!isRecord(fields)) return undefined
   const entries = Object.entries(fields).map(([name, value]) => {
-    return [name.replace(/^(?=\d)|[^A-Za-z0-9_]/g, '_'), wordOf(value)] as const
+    return [name.replace(/^(?=\d)|[^A-Za-z0-9_]/g, '_'), coerceToString(value)] as const
   })
   return Object.fromEntries(entries.filter(([name]) => name !== ''))
 }

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { createUnzip } from 'node:zlib'
-import { LongBody } from './long-body.ts'
+import { JsonTruncator } from './long-body.ts'
 
 /**
  * A request body. For `too-large`, `bytes` holds the part that fits. For `gone`, the client disconnected or timed out,
@@ -20,28 +20,29 @@ export type Body = {
  */
 export const MAX_READ_BYTES = 128 * 1024 * 1024
 /** The number of bytes of a truncated body that are kept for the notification. */
-const BEGINNING_BYTES = 16 * 1024
-const PACKED = /gzip|deflate/i
+const PREFIX_BYTES = 16 * 1024
+const COMPRESSED_ENCODING = /gzip|deflate/i
 
 /** Reads and decompresses the body of a request, keeping at most `maxBytes` of it. */
 export async function readBody(incoming: IncomingMessage, maxBytes: number): Promise<Body> {
-  const body = await received(incoming, maxBytes)
+  const body = await receiveBody(incoming, maxBytes)
   const { kind, bytes, size } = body
   // The declared encoding is trusted only if the first byte matches it.
-  const isPacked = PACKED.test(incoming.headers['content-encoding'] ?? '') && (bytes[0] === 0x1f || bytes[0] === 0x78)
+  const isPacked =
+    COMPRESSED_ENCODING.test(incoming.headers['content-encoding'] ?? '') && (bytes[0] === 0x1f || bytes[0] === 0x78)
   if (!isPacked) return body
-  return kind === 'too-large' ? { kind, bytes: Buffer.alloc(0), size } : unpacked(body, maxBytes)
+  return kind === 'too-large' ? { kind, bytes: Buffer.alloc(0), size } : decompressBody(body, maxBytes)
 }
 
-function received(incoming: IncomingMessage, maxBytes: number): Promise<Body> {
+function receiveBody(incoming: IncomingMessage, maxBytes: number): Promise<Body> {
   return new Promise((resolve) => {
-    const room = new Room(maxBytes)
+    const room = new BodyBuffer(maxBytes)
     let ended = false
     const end = (isGone: boolean) => {
       if (ended) return
       ended = true
       const body = room.body()
-      const beginning = () => Buffer.from(body.bytes.subarray(0, BEGINNING_BYTES))
+      const beginning = () => Buffer.from(body.bytes.subarray(0, PREFIX_BYTES))
       resolve(isGone ? { kind: 'gone', bytes: beginning(), size: body.size } : body)
     }
     incoming.on('data', (chunk: Buffer) => {
@@ -55,8 +56,8 @@ function received(incoming: IncomingMessage, maxBytes: number): Promise<Body> {
 }
 
 /** Decompresses a body within the size limit, because a few bytes can expand thousands of times. */
-async function unpacked(packed: Body, maxBytes: number): Promise<Body> {
-  const room = new Room(maxBytes)
+async function decompressBody(packed: Body, maxBytes: number): Promise<Body> {
+  const room = new BodyBuffer(maxBytes)
   const unzip = createUnzip()
   unzip.end(packed.bytes)
   try {
@@ -71,11 +72,11 @@ async function unpacked(packed: Body, maxBytes: number): Promise<Body> {
 }
 
 /** Buffers a body unchanged up to the size limit. Beyond the limit, it shrinks the body to fit. */
-class Room {
+class BodyBuffer {
   size = 0
   readonly #maxBytes: number
   readonly #chunks: Buffer[] = []
-  #long: LongBody | undefined
+  #long: JsonTruncator | undefined
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes
@@ -89,7 +90,7 @@ class Room {
     this.size += chunk.length
     this.#chunks.push(chunk)
     if (this.size <= this.#maxBytes) return
-    this.#long ??= new LongBody(this.#maxBytes)
+    this.#long ??= new JsonTruncator(this.#maxBytes)
     for (const each of this.#chunks.splice(0)) this.#long.add(each)
   }
 

@@ -1,4 +1,4 @@
-import { relayQuestion } from '../../api/hooks.ts'
+import { relayRequest } from '../../api/hooks.ts'
 import { bodyTooLarge, parse } from '../answers.ts'
 import type { Hook } from './hook.ts'
 import { accepted, refusal } from './hook.ts'
@@ -22,7 +22,7 @@ export const relayHook: Hook = {
     }
     const said = parseBody(bytes)
     if (!said.ok) return refusal('bad-request', said.sentence, 'invalid')
-    const parsed = parse(relayQuestion, said.value)
+    const parsed = parse(relayRequest, said.value)
     if (!parsed.ok) return refusal('bad-request', parsed.sentence, 'invalid')
     return accepted({ states: alerting.relayStates(parsed.value.keys) })
   },

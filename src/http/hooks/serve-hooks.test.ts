@@ -3,22 +3,22 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FakeAlerting, fakeGate, HOOK_TOKEN, RELAY_TOKEN } from '../../../test/faces/fake-alerting.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { RawConnection } from '../../../test/faces/raw-http.ts'
-import { type Serving, serving, until } from '../../../test/faces/serving.ts'
+import { startTestServer, type TestServer, until } from '../../../test/faces/serving.ts'
 import { apiError } from '../../api/errors.ts'
-import { heartbeatAnswer, hookAnswer, relayAnswer } from '../../api/hooks.ts'
-import { Disclosed } from '../../config/secret.ts'
+import { heartbeatResponse, hookResponse, relayResponse } from '../../api/hooks.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import { watchdogDriver, schema as watchdogSettings } from '../../heartbeats/watchdog.ts'
-import type { HookGate } from '../../ports/alerting.ts'
+import type { WebhookAuth } from '../../ports/alerting.ts'
 
-let served: Serving
+let served: TestServer
 let alerting: FakeAlerting
-let gate: HookGate
+let gate: WebhookAuth
 beforeEach(async () => {
   gate = fakeGate()
   alerting = new FakeAlerting()
   const daemon = new FakeDaemon()
   daemon.alerting = alerting
-  served = await serving(daemon, () => gate)
+  served = await startTestServer(daemon, () => gate)
 })
 afterEach(async () => {
   await served.close()
@@ -38,7 +38,7 @@ describe('a hook for alerts', () => {
     expect(answer.status).toBe(200)
     expect(answer.headers.get('cache-control')).toBe('no-store')
     const body = await answer.json()
-    expect(hookAnswer.parse(body)).toEqual(body)
+    expect(hookResponse.parse(body)).toEqual(body)
     expect(body).toMatchObject({ accepted: 1, rejected: 1, reasons: [expect.stringContaining('alerts.1.labels')] })
     expect(alerting.alerts).toMatchObject([
       { source: 'alertmanager', labels: { host: 'pve2' } },
@@ -252,7 +252,7 @@ describe('a heartbeat', () => {
     expect(answer.status).toBe(200)
     if (method !== 'HEAD') {
       const body = await answer.json()
-      expect(heartbeatAnswer.parse(body)).toEqual(body)
+      expect(heartbeatResponse.parse(body)).toEqual(body)
     }
     expect(alerting.beats).toEqual([['home', { well: true, reasons: [] }]])
     expect(alerting.counted).toEqual({ heartbeats: { accepted: 1 } })
@@ -266,7 +266,7 @@ describe('a heartbeat', () => {
   })
 
   it('a heartbeat from another watchdog is accepted', async () => {
-    const token = new Disclosed(HOOK_TOKEN)
+    const token = new InMemorySecret(HOOK_TOKEN)
     const settings = {
       ...watchdogSettings.parse({ url: served.url, expectedAs: 'home', token: { env: 'UNUSED' } }),
       token,
@@ -335,7 +335,7 @@ describe('the query of the other relay', () => {
     const answer = await post('/relay/states', '{"keys":["a","b","c"]}', RELAY)
     const body = await answer.json()
     expect(body).toEqual({ states: { a: 'delivered', b: 'held', c: 'unknown' } })
-    expect(relayAnswer.parse(body)).toEqual(body)
+    expect(relayResponse.parse(body)).toEqual(body)
     expect((await post('/relay/states', '{"keys":["__proto__"]}', RELAY)).status).toBe(200)
     expect(alerting.counted).toEqual({ relay: { accepted: 2 } })
   })

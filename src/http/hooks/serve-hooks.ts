@@ -1,20 +1,28 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Alerting, HookGate } from '../../ports/alerting.ts'
+import type { Alerting, WebhookAuth } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { RawHandler } from '../listen.ts'
 import { alertHook } from './alert-hook.ts'
 import { fromAlertmanager } from './alertmanager.ts'
 import { fromGeneric } from './generic.ts'
 import { heartbeatHook } from './heartbeat-hook.ts'
-import { type Excess, type Hook, type HookCall, type HookReply, refusal, sendReply, unavailable } from './hook.ts'
+import {
+  type Hook,
+  type HookCall,
+  type HookReply,
+  type OversizedBody,
+  refusal,
+  sendReply,
+  unavailable,
+} from './hook.ts'
 import { fromProxmox } from './proxmox.ts'
 import { readBody } from './read-body.ts'
 import { relayHook } from './relay-hook.ts'
 
-export type HookParts = {
+export type HookServerOptions = {
   readonly daemon: Daemon
   /** Returns the current gate. It is called for each request, so that a reload takes effect. */
-  readonly gate: () => HookGate
+  readonly gate: () => WebhookAuth
   /** Called with an internal error that became a 500. */
   readonly onFault?: ((error: unknown) => void) | undefined
   /** Called with a log message that names a rejected client. */
@@ -22,7 +30,7 @@ export type HookParts = {
 }
 
 const HEARTBEATS = '/heartbeats/'
-const OURS = ['/hooks/', HEARTBEATS, '/relay/']
+const HOOK_PATH_PREFIXES = ['/hooks/', HEARTBEATS, '/relay/']
 const HOOKS = new Map<string, Hook>([
   ['/hooks/alertmanager', alertHook('alertmanager', fromAlertmanager, { comesAgain: true })],
   ['/hooks/proxmox', alertHook('proxmox', fromProxmox, { comesAgain: false })],
@@ -30,7 +38,7 @@ const HOOKS = new Map<string, Hook>([
   ['/relay/states', relayHook],
 ])
 /** These HTTP methods never carry a payload. */
-const QUESTIONS = ['HEAD', 'OPTIONS']
+const BODYLESS_METHODS = ['HEAD', 'OPTIONS']
 const CHALLENGE = 'Bearer realm="proxmox-watchdog", Basic realm="proxmox-watchdog"'
 
 /**
@@ -38,7 +46,7 @@ const CHALLENGE = 'Bearer realm="proxmox-watchdog", Basic realm="proxmox-watchdo
  * framework would spend more time on each than the disk does. Hooks never redirect, and no body is read before its
  * sender is authenticated.
  */
-export function serveHooks(parts: HookParts): RawHandler {
+export function serveHooks(parts: HookServerOptions): RawHandler {
   const refused = new RefusedCallers(parts.onNotice)
   return (incoming, outgoing) => {
     if (!isForHooks(incoming)) return false
@@ -48,18 +56,18 @@ export function serveHooks(parts: HookParts): RawHandler {
 }
 
 export function isForHooks({ url = '' }: IncomingMessage): boolean {
-  return OURS.some((prefix) => url.startsWith(prefix))
+  return HOOK_PATH_PREFIXES.some((prefix) => url.startsWith(prefix))
 }
 
 async function serve(
-  parts: HookParts,
+  parts: HookServerOptions,
   refused: RefusedCallers,
   incoming: IncomingMessage,
   outgoing: ServerResponse,
 ): Promise<void> {
   let reply: HookReply | undefined
   try {
-    const { hook, call } = lookUp(incoming.url ?? '', incoming)
+    const { hook, call } = routeHookRequest(incoming.url ?? '', incoming)
     if (hook === undefined) reply = refusal('not-found', 'There is no such hook; see docs/hooks.md for the list.')
     else {
       reply = await replyOf(parts, hook, call, incoming)
@@ -76,21 +84,21 @@ async function serve(
 
 /** Handles a hook request and returns its reply, or undefined if the client disconnected. */
 async function replyOf(
-  { daemon, gate }: HookParts,
+  { daemon, gate }: HookServerOptions,
   hook: Hook,
   call: HookCall,
   incoming: IncomingMessage,
 ): Promise<HookReply | undefined> {
-  const doors = gate()
-  const admitted = hook.admits(doors, call)
+  const currentGate = gate()
+  const admitted = hook.admits(currentGate, call)
   if (admitted === undefined) return { ...refusal('not-found', hook.closed), refusesCaller: hook.closed }
   const { alerting } = daemon
-  const taking = (bytes: Buffer, excess?: Excess) => {
+  const taking = (bytes: Buffer, excess?: OversizedBody) => {
     return { alerting: alerting as Alerting, nowMs: daemon.now().wallMs, call, bytes, excess }
   }
   const method = incoming.method ?? ''
   if (!hook.methods.includes(method)) {
-    if (admitted && alerting !== undefined && !QUESTIONS.includes(method)) {
+    if (admitted && alerting !== undefined && !BODYLESS_METHODS.includes(method)) {
       const why = `The request used ${method}, so its body was not read: the method is wrong, or a redirect changed it`
       await hook.lost?.(taking(Buffer.alloc(0)), why, true)
     }
@@ -103,7 +111,7 @@ async function replyOf(
     return { ...reply, refusesCaller: sentence }
   }
   if (alerting === undefined) return unavailable('Alerting is not running in this watchdog.')
-  const maxBytes = hook.maxBodyBytes ?? doors.maxBodyBytes
+  const maxBytes = hook.maxBodyBytes ?? currentGate.maxBodyBytes
   const { kind, bytes, size, skipped } = await readBody(incoming, maxBytes)
   if (kind === 'gone') {
     if (bytes.length > 0) await hook.lost?.(taking(bytes), 'The request was cut off', false)
@@ -112,7 +120,7 @@ async function replyOf(
   return hook.take(taking(bytes, kind === 'too-large' ? { size, maxBytes, skipped } : undefined))
 }
 
-function lookUp(
+function routeHookRequest(
   url: string,
   { headers, socket }: IncomingMessage,
 ): { readonly hook: Hook | undefined; readonly call: HookCall } {
@@ -120,7 +128,7 @@ function lookUp(
   const whole = mark < 0 ? url : url.slice(0, mark)
   // A trailing slash is ignored, because a redirect to the canonical path would lose the body.
   const path = whole.endsWith('/') ? whole.slice(0, -1) : whole
-  const name = path.startsWith(HEARTBEATS) ? decoded(path.slice(HEARTBEATS.length)) : undefined
+  const name = path.startsWith(HEARTBEATS) ? decodeSegment(path.slice(HEARTBEATS.length)) : undefined
   const token = mark < 0 ? undefined : (new URLSearchParams(url.slice(mark + 1)).get('token') ?? undefined)
   return {
     hook: name === undefined ? HOOKS.get(path) : heartbeatHook,
@@ -136,7 +144,7 @@ function lookUp(
 }
 
 /** Decodes one path segment. Returns undefined if it is empty, contains a slash or is malformed. */
-function decoded(part: string): string | undefined {
+function decodeSegment(part: string): string | undefined {
   if (part === '' || part.includes('/')) return undefined
   try {
     return decodeURIComponent(part)
@@ -147,7 +155,7 @@ function decoded(part: string): string | undefined {
 
 const HOUR_MS = 3_600_000
 /** Anyone who can reach the port can cause a rejection, so the number of log messages is limited. */
-const MAX_AN_HOUR = 50
+const MAX_LOGS_PER_HOUR = 50
 
 /**
  * Logs each rejected hook client once an hour. The rejected payload is lost, and most senders never show the response
@@ -168,7 +176,7 @@ class RefusedCallers {
       this.#sinceMs = nowMs
     }
     const caller = `${hook} ${from} ${why}`
-    if (this.#known.has(caller) || this.#known.size >= MAX_AN_HOUR) return
+    if (this.#known.has(caller) || this.#known.size >= MAX_LOGS_PER_HOUR) return
     this.#known.add(caller)
     this.#onNotice?.(`${from} called the hook ${hook} and was refused: ${why}`)
   }

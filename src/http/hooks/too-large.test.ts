@@ -2,16 +2,16 @@ import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FakeAlerting, fakeGate, HOOK_TOKEN, RELAY_TOKEN } from '../../../test/faces/fake-alerting.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
-import { type Serving, serving } from '../../../test/faces/serving.ts'
+import { startTestServer, type TestServer } from '../../../test/faces/serving.ts'
 import { fromAlertmanager } from './alertmanager.ts'
 
-let served: Serving
+let served: TestServer
 let alerting: FakeAlerting
 beforeEach(async () => {
   alerting = new FakeAlerting()
   const daemon = new FakeDaemon()
   daemon.alerting = alerting
-  served = await serving(daemon, () => fakeGate())
+  served = await startTestServer(daemon, () => fakeGate())
 })
 afterEach(async () => {
   await served.close()

@@ -2,15 +2,15 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FakeAlerting, fakeGate, HOOK_TOKEN } from '../../../test/faces/fake-alerting.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { RawConnection } from '../../../test/faces/raw-http.ts'
-import { type Serving, serving, until } from '../../../test/faces/serving.ts'
+import { startTestServer, type TestServer, until } from '../../../test/faces/serving.ts'
 
-let served: Serving
+let served: TestServer
 let alerting: FakeAlerting
 beforeEach(async () => {
   alerting = new FakeAlerting()
   const daemon = new FakeDaemon()
   daemon.alerting = alerting
-  served = await serving(daemon, () => fakeGate())
+  served = await startTestServer(daemon, () => fakeGate())
 })
 afterEach(async () => {
   await served.close()

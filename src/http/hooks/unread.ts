@@ -3,7 +3,7 @@ import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import { withoutSecrets } from '../../process/last-words.ts'
 import { bodyTooLarge } from '../answers.ts'
 import { severityOf, shortened } from './converted.ts'
-import type { Excess, HookCall, HookTaking } from './hook.ts'
+import type { HookCall, HookContext, OversizedBody } from './hook.ts'
 
 const MAX_TEXT = 2000
 const MAX_TITLE = 200
@@ -20,13 +20,13 @@ const NAMED_SECRET = new RegExp(
   'gi',
 )
 const KEY_BLOCK = /-----BEGIN [^-]*KEY-----[^-]*(?:-----END[^-]*-----)?/g
-const IN_ADDRESS = /(:\/\/[^\s/:@]*:)[^\s/@]+@/g
+const URL_PASSWORD = /(:\/\/[^\s/:@]*:)[^\s/@]+@/g
 
 /**
  * A request, or part of one, that could not be parsed. `comesAgain` is true if the sender retries, so one notice per
  * hour is enough.
  */
-export type Unread = {
+export type UnreadableRequest = {
   readonly hook: 'alertmanager' | 'proxmox' | 'generic'
   readonly why: string
   readonly text: string
@@ -37,9 +37,13 @@ export type Unread = {
  * Returns an alert that forwards an unparsable payload as text, because its sender was authorized and may never send it
  * again. The client's credentials and any value that is named like a secret are redacted.
  */
-export function unreadAlert({ hook, why, text, comesAgain }: Unread, call: HookCall, nowMs: number): AlertUpdate {
-  const clean = cleaned(text, call)
-  const title = headline(clean)
+export function unreadableRequestAlert(
+  { hook, why, text, comesAgain }: UnreadableRequest,
+  call: HookCall,
+  nowMs: number,
+): AlertUpdate {
+  const clean = redactSecrets(text, call)
+  const title = extractTitle(clean)
   const labels = { alertname: 'HookCallUnreadable', hook, ...(title === '' ? {} : { title }) }
   const what = title === '' ? `A request to the ${hook} hook could not be read` : title
   return {
@@ -52,7 +56,7 @@ export function unreadAlert({ hook, why, text, comesAgain }: Unread, call: HookC
       summary: title === '' ? what : `${what} (from a request to the ${hook} hook that could not be fully read)`,
       description: shortened([`${why}.`, clean].filter((part) => part !== '').join('\n'), MAX_TEXT),
     },
-    severity: severityIn(clean),
+    severity: extractSeverity(clean),
     startsMs: comesAgain ? hourOf(nowMs) : nowMs,
   }
 }
@@ -62,7 +66,7 @@ function hourOf(nowMs: number): number {
   return Math.floor(nowMs / HOUR_MS) * HOUR_MS || nowMs
 }
 
-function cleaned(text: string, { authorization = '', token = '' }: HookCall): string {
+function redactSecrets(text: string, { authorization = '', token = '' }: HookCall): string {
   const shown = authorization.replace(/^\w+ +/, '')
   const pair = /^basic /i.test(authorization) ? Buffer.from(shown, 'base64').toString('utf8') : ''
   const secrets = [shown, token, pair, pair.slice(pair.indexOf(':') + 1)].filter((secret) => secret !== '')
@@ -70,14 +74,14 @@ function cleaned(text: string, { authorization = '', token = '' }: HookCall): st
   return withoutSecrets(text.slice(0, 8 * MAX_TEXT), secrets)
     .replace(KEY_BLOCK, '***')
     .replace(NAMED_SECRET, '$1***')
-    .replace(IN_ADDRESS, '$1***@')
+    .replace(URL_PASSWORD, '$1***@')
     .toWellFormed()
     .replace(/[^\P{C}\n]+/gu, ' ')
     .trim()
 }
 
 /** Extracts the title from an unparsable payload, or falls back to its first line of text. */
-function headline(text: string): string {
+function extractTitle(text: string): string {
   const given = /["']?(?:title|subject|summary)["']?\s*[:=]\s*["']([^"\n]+)/i.exec(text)?.[1]
   const line = text.split('\n').find((one) => /\p{L}/u.test(one)) ?? ''
   return shortened((given ?? line).trim(), MAX_TITLE)
@@ -86,13 +90,13 @@ function headline(text: string): string {
 /**
  * Extracts the severity from an unparsable payload. It is at least `warning`, because the unread part may be important.
  */
-function severityIn(text: string): AlertSeverity {
+function extractSeverity(text: string): AlertSeverity {
   const word = /severity["']?\s*[:=]\s*["']?([A-Za-z]+)/i.exec(text)?.[1]
   const severity = severityOf(word)
   return severity === 'info' ? 'warning' : severity
 }
 
-const REMEDIES: Readonly<Record<Unread['hook'], string>> = {
+const REMEDIES: Readonly<Record<UnreadableRequest['hook'], string>> = {
   alertmanager:
     'Raise hooks.maxBodyBytes of the watchdog, or let Alertmanager make smaller groups (group_by). With max_alerts in ' +
     'its webhook_configs, Alertmanager limits the number of alerts per group.',
@@ -101,12 +105,12 @@ const REMEDIES: Readonly<Record<Unread['hook'], string>> = {
 }
 
 /** Reports whether whole alerts were lost, as opposed to only the ends of long strings. */
-export function isLossy({ skipped = 1 }: Excess, accepted: number): boolean {
+export function isLossy({ skipped = 1 }: OversizedBody, accepted: number): boolean {
   return skipped > 0 || accepted === 0
 }
 
 /** Describes the size of an oversized body, and how much of it was accepted or dropped. */
-export function excessSentence(excess: Excess, accepted: number): string {
+export function describeOversizedBody(excess: OversizedBody, accepted: number): string {
   const size = bodyTooLarge(excess.size, excess.maxBytes)
   if (accepted === 0) return `${size}: no alert could be read from the part that fits.`
   const left = isLossy(excess, accepted)
@@ -119,11 +123,11 @@ export function excessSentence(excess: Excess, accepted: number): string {
  * Returns an alert about an oversized body, because the sender may never retry and its responses may go unread. If
  * `comesAgain` is true, the sender keeps retrying, so one notice per hour is enough.
  */
-export function excessAlert(
-  { hook, comesAgain }: Pick<Unread, 'hook' | 'comesAgain'>,
-  excess: Excess,
+export function oversizedBodyAlert(
+  { hook, comesAgain }: Pick<UnreadableRequest, 'hook' | 'comesAgain'>,
+  excess: OversizedBody,
   accepted: number,
-  { call, nowMs }: HookTaking,
+  { call, nowMs }: HookContext,
 ): AlertUpdate {
   const { from = 'unknown', agent } = call
   const labels = { alertname: 'HookCallUnreadable', hook, title: 'The body is too large', sender: from }
@@ -142,7 +146,7 @@ export function excessAlert(
       summary: `${isLost ? 'Alerts were left out' : 'Texts were shortened'}: ${from} sent an oversized request to the ${hook} hook`,
       description: [
         `Sent by ${sender}.`,
-        excessSentence(excess, accepted),
+        describeOversizedBody(excess, accepted),
         ...(isLost ? [later] : []),
         REMEDIES[hook],
       ].join(' '),

@@ -3,13 +3,13 @@ import type { At } from '../../core/time.ts'
 import type { AlertingStatus, ChannelStatus, HeartbeatInStatus, HeartbeatOutStatus } from '../../ports/alerting.ts'
 import { NOTIFY_FAILURES } from '../../ports/notifier.ts'
 import { lastGoodDrillMs } from '../views/alerts.ts'
-import { asNumber, type Put } from './table.ts'
+import { asNumber, type PutSample } from './table.ts'
 
 const STATES: readonly HeartbeatInStatus['state'][] = ['waiting', 'well', 'ill', 'missing']
 const HOOKS = ['alertmanager', 'proxmox', 'generic', 'heartbeats', 'relay']
 const HOOK_RESULTS = ['accepted', 'invalid', 'unauthorized', 'too-large', 'unavailable']
 
-export function collectAlerts(status: AlertingStatus, now: At, put: Put): void {
+export function collectAlerts(status: AlertingStatus, now: At, put: PutSample): void {
   for (const severity of ALERT_SEVERITIES) {
     put('proxmox_watchdog_alerts_firing', { severity }, status.firing[severity] ?? 0)
   }
@@ -26,7 +26,7 @@ export function collectAlerts(status: AlertingStatus, now: At, put: Put): void {
   }
 }
 
-function collectChannel(status: ChannelStatus, now: At, put: Put): void {
+function collectChannel(status: ChannelStatus, now: At, put: PutSample): void {
   const { channel, type, queued, dead, oldestMs, lastDeliveredMs, delivered, failures } = status
   const labels = { channel, type }
   put('proxmox_watchdog_channel_up', labels, asNumber(status.failingSinceMs === undefined))
@@ -43,7 +43,7 @@ function collectChannel(status: ChannelStatus, now: At, put: Put): void {
   }
 }
 
-function collectDrill(status: AlertingStatus, now: At, put: Put): void {
+function collectDrill(status: AlertingStatus, now: At, put: PutSample): void {
   const { drill, drillDueMs } = status
   if (drill !== undefined) {
     put('proxmox_watchdog_drill_success', {}, asNumber(drill.ok))
@@ -61,7 +61,7 @@ function collectDrill(status: AlertingStatus, now: At, put: Put): void {
   if (drillDueMs !== undefined) put('proxmox_watchdog_drill_due_timestamp_seconds', {}, drillDueMs / 1000)
 }
 
-function collectHeartbeatOut({ name, type, lastSentMs, lastOk }: HeartbeatOutStatus, put: Put): void {
+function collectHeartbeatOut({ name, type, lastSentMs, lastOk }: HeartbeatOutStatus, put: PutSample): void {
   const labels = { heartbeat: name, type }
   if (lastOk !== undefined) put('proxmox_watchdog_heartbeat_out_up', labels, asNumber(lastOk))
   if (lastSentMs !== undefined) {
@@ -69,7 +69,7 @@ function collectHeartbeatOut({ name, type, lastSentMs, lastOk }: HeartbeatOutSta
   }
 }
 
-function collectHeartbeatIn({ name, state, lastMs }: HeartbeatInStatus, put: Put): void {
+function collectHeartbeatIn({ name, state, lastMs }: HeartbeatInStatus, put: PutSample): void {
   for (const each of STATES) {
     put('proxmox_watchdog_heartbeat_in_state', { heartbeat: name, state: each }, asNumber(each === state))
   }

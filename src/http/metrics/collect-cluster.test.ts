@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { cutOffViews, failure, healthyViews, nodeDownViews } from '../../../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
-import { type Serving, serving } from '../../../test/faces/serving.ts'
+import { startTestServer, type TestServer } from '../../../test/faces/serving.ts'
 import type { ClusterViews, NodeView } from '../../core/cluster/types.ts'
 
-let served: Serving
+let served: TestServer
 beforeAll(async () => {
-  served = await serving()
+  served = await startTestServer()
 })
 afterAll(() => served.close())
 

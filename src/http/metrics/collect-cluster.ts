@@ -3,13 +3,13 @@ import { whyNotReplicated } from '../../core/cluster/guest-duty.ts'
 import { reportedMargin } from '../../core/cluster/margin.ts'
 import { matchedHosts, nodesOf } from '../../core/cluster/matching.ts'
 import type { ClusterModel, NodeModel } from '../../core/cluster/model-types.ts'
-import { isInHands } from '../../core/power/in-hands.ts'
+import { isManagedElsewhere } from '../../core/power/in-hands.ts'
 import type { State } from '../../core/state/types.ts'
 import type { CallStat } from '../../ports/cluster.ts'
 import type { GuestResets } from '../../ports/guest-watchdog.ts'
 import { updatesPending, viewsAgree } from '../views/cluster.ts'
-import type { SeenCluster } from '../views/cluster-models.ts'
-import { asNumber, type Put } from './table.ts'
+import type { WatchedClusterModel } from '../views/cluster-models.ts'
+import { asNumber, type PutSample } from './table.ts'
 
 /**
  * The service states of the HA manager (PVE::HA::Manager). If a service is in another state, that one is exported as
@@ -21,17 +21,17 @@ const SERVICE_STATES = [
 ]
 
 /** Collects the metrics of one cluster. Values that could not be read are omitted. */
-export function collectCluster({ watch, model }: SeenCluster, state: State, put: Put): void {
+export function collectCluster({ watch, model }: WatchedClusterModel, state: State, put: PutSample): void {
   collectQuorum(model, put)
   for (const node of model.nodes) collectNode(node, model, put)
   collectHa(model, put)
   collectGuests(model, put)
   collectStorages(model, put)
-  collectReplication(model, nodesInHands(model, state), put)
+  collectReplication(model, handsOffNodes(model, state), put)
   for (const stat of watch.stats()) collectCalls(stat, model.cluster, put)
 }
 
-function collectQuorum(model: ClusterModel, put: Put): void {
+function collectQuorum(model: ClusterModel, put: PutSample): void {
   const { cluster, qdevice, agreement } = model
   const margin = reportedMargin(model)
   const labels = { cluster }
@@ -51,7 +51,7 @@ function collectQuorum(model: ClusterModel, put: Put): void {
   if (agree !== undefined) put('proxmox_watchdog_cluster_views_agree', labels, asNumber(agree))
 }
 
-function collectNode(node: NodeModel, { cluster }: ClusterModel, put: Put): void {
+function collectNode(node: NodeModel, { cluster }: ClusterModel, put: PutSample): void {
   const labels = { cluster, node: node.name }
   if (node.viewAgeMs !== undefined) put('proxmox_watchdog_cluster_view_age_seconds', labels, node.viewAgeMs / 1000)
   if (node.online !== undefined) put('proxmox_watchdog_cluster_node_online', labels, asNumber(node.online))
@@ -70,7 +70,7 @@ function collectNode(node: NodeModel, { cluster }: ClusterModel, put: Put): void
   }
 }
 
-function collectHa({ cluster, ha }: ClusterModel, put: Put): void {
+function collectHa({ cluster, ha }: ClusterModel, put: PutSample): void {
   if (ha?.fresh !== true) return
   const { armed, services } = ha.value
   if (armed !== 'unknown') put('proxmox_watchdog_cluster_ha_armed', { cluster }, asNumber(armed === 'armed'))
@@ -82,7 +82,7 @@ function collectHa({ cluster, ha }: ClusterModel, put: Put): void {
   }
 }
 
-function collectGuests({ cluster, guests, backups, at }: ClusterModel, put: Put): void {
+function collectGuests({ cluster, guests, backups, at }: ClusterModel, put: PutSample): void {
   for (const { id, name, node, running, template, lastGoodBackupS, backedUp, backupJob } of guests) {
     const labels = { cluster, guest: id }
     if (running !== undefined && !template) {
@@ -98,7 +98,7 @@ function collectGuests({ cluster, guests, backups, at }: ClusterModel, put: Put)
   }
 }
 
-function collectStorages({ cluster, storages }: ClusterModel, put: Put): void {
+function collectStorages({ cluster, storages }: ClusterModel, put: PutSample): void {
   for (const { node, storage, active, usedBytes, totalBytes } of storages) {
     if (active === undefined) continue
     const labels = { cluster, node, storage }
@@ -107,13 +107,13 @@ function collectStorages({ cluster, storages }: ClusterModel, put: Put): void {
   }
 }
 
-function nodesInHands({ cluster, nodes }: ClusterModel, state: State): readonly string[] {
+function handsOffNodes({ cluster, nodes }: ClusterModel, state: State): readonly string[] {
   const hosts = state.policy.hosts.filter((host) => host.cluster === cluster)
-  const names = hosts.filter((host) => isInHands(state, host)).map(({ name }) => name)
+  const names = hosts.filter((host) => isManagedElsewhere(state, host)).map(({ name }) => name)
   return nodesOf(names, nodes, matchedHosts(state, cluster))
 }
 
-function collectReplication(model: ClusterModel, inHands: readonly string[], put: Put): void {
+function collectReplication(model: ClusterModel, inHands: readonly string[], put: PutSample): void {
   const { cluster, replication, at } = model
   for (const job of replication) {
     const { id, fresh, failures, lastSyncS, idle } = job
@@ -130,7 +130,11 @@ function collectReplication(model: ClusterModel, inHands: readonly string[], put
   }
 }
 
-function collectCalls({ endpoint, section, calls, errors, lastDurationMs }: CallStat, cluster: string, put: Put): void {
+function collectCalls(
+  { endpoint, section, calls, errors, lastDurationMs }: CallStat,
+  cluster: string,
+  put: PutSample,
+): void {
   const labels = { cluster, endpoint, section }
   put('proxmox_watchdog_cluster_api_calls_total', labels, calls)
   for (const [code, count] of Object.entries(errors)) {
@@ -143,25 +147,25 @@ function collectCalls({ endpoint, section, calls, errors, lastDurationMs }: Call
  * Maps node alerts to the metrics that mirror them. These conditions come from journals and direct checks, so no
  * cluster view has them.
  */
-const SIGNS = {
+const NODE_ALERT_METRICS = {
   PveGuestNotStarted: 'proxmox_watchdog_node_guests_not_started',
   PveFenceCountdown: 'proxmox_watchdog_node_fence_countdown',
   PveNodeRebooted: 'proxmox_watchdog_node_rebooted_unexpectedly',
 } as const
 
-export function collectNodeSigns(state: State, put: Put): void {
+export function collectNodeAlerts(state: State, put: PutSample): void {
   for (const { name, subject, raised } of Object.values(state.alerts)) {
-    if (!isSign(name)) continue
+    if (!hasNodeAlertMetric(name)) continue
     const { cluster = '', node = '' } = clusterLabels(CLUSTER_ALERTS[name].about, subject)
-    put(SIGNS[name], { cluster, node }, asNumber(raised?.holds === true))
+    put(NODE_ALERT_METRICS[name], { cluster, node }, asNumber(raised?.holds === true))
   }
 }
 
-function isSign(name: string): name is keyof typeof SIGNS {
-  return Object.hasOwn(SIGNS, name)
+function hasNodeAlertMetric(name: string): name is keyof typeof NODE_ALERT_METRICS {
+  return Object.hasOwn(NODE_ALERT_METRICS, name)
 }
 
-export function collectGuestResets(resets: readonly GuestResets[], put: Put): void {
+export function collectGuestResets(resets: readonly GuestResets[], put: PutSample): void {
   for (const { cluster, guest, counts } of resets) {
     for (const [cause, count] of Object.entries(counts)) {
       put('proxmox_watchdog_guest_resets_total', { cluster, guest, cause }, count)

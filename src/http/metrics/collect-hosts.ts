@@ -1,23 +1,23 @@
 import type { Device, Outlet } from '../../api/power.ts'
 import { largest } from '../../core/long-lists.ts'
-import { isInHands } from '../../core/power/in-hands.ts'
+import { isManagedElsewhere } from '../../core/power/in-hands.ts'
 import type { Verdict } from '../../core/state/features/evidence.ts'
-import type { Barrier, LegStep, PowerOperation } from '../../core/state/features/power.ts'
+import type { LegStep, OperationPhase, PowerOperation } from '../../core/state/features/power.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { ProbeStat } from '../../ports/daemon.ts'
 import { leftMs } from '../views/moments.ts'
 import { devicesOf, outletsOf } from '../views/power.ts'
-import { asNumber, type Put } from './table.ts'
+import { asNumber, type PutSample } from './table.ts'
 
 const VERDICTS: readonly Verdict[] = ['up', 'wedged', 'down', 'unknown']
 
-export function collectHosts(state: State, put: Put): void {
+export function collectHosts(state: State, put: PutSample): void {
   for (const host of state.policy.hosts) collectHost(host, state, put)
 }
 
-function collectHost(host: HostPolicy, state: State, put: Put): void {
+function collectHost(host: HostPolicy, state: State, put: PutSample): void {
   const labels = { host: host.name, cluster: host.cluster }
   const known = state.hostsNow[host.name]
   const record = state.hosts[host.name]
@@ -30,7 +30,7 @@ function collectHost(host: HostPolicy, state: State, put: Put): void {
   if (known?.lastLifeAt !== undefined) {
     put('proxmox_watchdog_host_last_life_timestamp_seconds', labels, known.lastLifeAt.wallMs / 1000)
   }
-  put('proxmox_watchdog_host_hands_off', labels, asNumber(isInHands(state, host)))
+  put('proxmox_watchdog_host_hands_off', labels, asNumber(isManagedElsewhere(state, host)))
   put('proxmox_watchdog_host_outage_power_cycles', labels, record?.outage?.cycles ?? 0)
   put('proxmox_watchdog_host_power_cycle_limit', labels, state.policy.maxCyclesPerOutage)
   put('proxmox_watchdog_host_lockout', labels, asNumber(record?.lockout !== undefined))
@@ -40,7 +40,7 @@ function collectHost(host: HostPolicy, state: State, put: Put): void {
   }
 }
 
-export function collectProbes(state: State, stats: readonly ProbeStat[], put: Put): void {
+export function collectProbes(state: State, stats: readonly ProbeStat[], put: PutSample): void {
   const clusters = new Map(state.policy.hosts.map((host) => [host.name, host.cluster]))
   for (const stat of stats) {
     const cluster = clusters.get(stat.target)
@@ -63,7 +63,7 @@ export function collectProbes(state: State, stats: readonly ProbeStat[], put: Pu
   }
 }
 
-function collectProbe(stat: ProbeStat, cluster: string, put: Put): void {
+function collectProbe(stat: ProbeStat, cluster: string, put: PutSample): void {
   const labels = { host: stat.target, cluster, channel: stat.channel, kind: stat.kind }
   if (stat.last !== undefined) {
     put('proxmox_watchdog_probe_success', labels, asNumber(stat.last.says === 'life'))
@@ -75,16 +75,16 @@ function collectProbe(stat: ProbeStat, cluster: string, put: Put): void {
 }
 
 const KINDS: readonly PowerOperation['kind'][] = ['cycle', 'off', 'on']
-const BARRIERS: readonly Barrier[] = ['checking', 'all-off', 'holding', 'all-on', 'stuck']
+const BARRIERS: readonly OperationPhase[] = ['checking', 'all-off', 'holding', 'all-on', 'stuck']
 const STEPS: readonly LegStep[] = ['planned', 'arming', 'turning-off', 'off', 'turning-on', 'settling', 'on']
 
-export function collectPower(state: State, now: At, put: Put): void {
+export function collectPower(state: State, now: At, put: PutSample): void {
   for (const outlet of outletsOf(state, now)) collectOutlet(outlet, put)
   for (const device of devicesOf(state, now)) collectDevice(device, put)
   collectOperations(Object.values(state.intents), now, put)
 }
 
-function collectOutlet(outlet: Outlet, put: Put): void {
+function collectOutlet(outlet: Outlet, put: PutSample): void {
   const labels = {
     device: outlet.device,
     outlet: outlet.outlet,
@@ -98,7 +98,7 @@ function collectOutlet(outlet: Outlet, put: Put): void {
   put('proxmox_watchdog_outlet_owed_on', labels, asNumber(outlet.offByUs))
 }
 
-function collectDevice(device: Device, put: Put): void {
+function collectDevice(device: Device, put: PutSample): void {
   const labels = { device: device.name, driver: device.driver }
   if (device.reachable !== null) put('proxmox_watchdog_power_device_up', labels, asNumber(device.reachable))
   put('proxmox_watchdog_power_device_consecutive_failures', labels, device.failures)
@@ -110,7 +110,7 @@ function collectDevice(device: Device, put: Put): void {
   }
 }
 
-function collectOperations(operations: readonly PowerOperation[], now: At, put: Put): void {
+function collectOperations(operations: readonly PowerOperation[], now: At, put: PutSample): void {
   for (const kind of KINDS) {
     for (const barrier of BARRIERS) {
       const count = operations.filter((operation) => operation.kind === kind && operation.barrier === barrier).length

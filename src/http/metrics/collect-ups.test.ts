@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest'
 import { ago, MINUTE, NOON, SECOND } from '../../../test/faces/clock.ts'
-import { calm } from '../../../test/faces/situation.ts'
+import { healthySiteState } from '../../../test/faces/situation.ts'
 import { onBattery, outageOf, UPS } from '../../../test/faces/ups-situation.ts'
 import type { State } from '../../core/state/types.ts'
 import type { UpsControl } from '../../ports/ups.ts'
 import { labelText } from '../metric-text.ts'
 import { collectUps, nutText } from './collect-ups.ts'
-import type { Put } from './table.ts'
+import type { PutSample } from './table.ts'
 
 function samples(state: State): Record<string, number> {
   const found: Record<string, number> = {}
-  const put: Put = (name, labels, value) => {
+  const put: PutSample = (name, labels, value) => {
     found[`${name.replace('proxmox_watchdog_', '')}${labelText(labels)}`] = value
   }
   collectUps(state, NOON, put)
@@ -27,11 +27,11 @@ const unresponsive = (state: State): State => {
 
 describe('metrics of UPSes', () => {
   it('there are no UPS metrics if no UPS is configured', () => {
-    expect(samples(calm())).toEqual({})
+    expect(samples(healthySiteState())).toEqual({})
   })
 
   it('the UPS metrics show the power source and the battery budget', () => {
-    expect(samples(onBattery(calm()))).toMatchObject({
+    expect(samples(onBattery(healthySiteState()))).toMatchObject({
       'ups_heard{ups="rack"}': 1,
       'ups_heard_age_seconds{ups="rack"}': 1,
       'ups_on_battery{ups="rack"}': 1,
@@ -46,7 +46,7 @@ describe('metrics of UPSes', () => {
   })
 
   it('the UPS metrics show the progress of the plan', () => {
-    const found = samples(onBattery(calm()))
+    const found = samples(onBattery(healthySiteState()))
     expect(found).toMatchObject({
       'power_failure{phase="on-battery"}': 1,
       'power_failure{phase="returning"}': 0,
@@ -59,12 +59,12 @@ describe('metrics of UPSes', () => {
       'power_failure_host_not_back{host="pve2",cluster="home"}': 0,
     })
     const late = outageOf({ step: 'starting', toldLate: true })
-    const state = { ...onBattery(calm()), powerOutages: { late: { ...late, id: 'late' } } }
+    const state = { ...onBattery(healthySiteState()), powerOutages: { late: { ...late, id: 'late' } } }
     expect(samples(state)).toMatchObject({ 'power_failure_host_not_back{host="pve2",cluster="home"}': 1 })
   })
 
   it('a UPS that stops responding stays on battery if it was on battery, and becomes unknown if it was on mains', () => {
-    const state = onBattery(calm())
+    const state = onBattery(healthySiteState())
     expect(samples(unresponsive(state))).toMatchObject({ 'ups_heard{ups="rack"}': 0, 'ups_on_battery{ups="rack"}': 1 })
     const { rack } = state.upsUnits
     const onMains = {
@@ -77,7 +77,7 @@ describe('metrics of UPSes', () => {
   })
 
   it('the UPS metrics exist before the first reading', () => {
-    const { upsNow: _, upsUnits: __, powerOutages: ___, ...state } = onBattery(calm())
+    const { upsNow: _, upsUnits: __, powerOutages: ___, ...state } = onBattery(healthySiteState())
     const fresh = samples({ ...state, upsNow: {}, upsUnits: {}, powerOutages: {} })
     expect(fresh).toMatchObject({ 'ups_heard{ups="rack"}': 0, 'power_failure{phase="on-battery"}': 0 })
     expect(Object.keys(fresh).some((name) => name.startsWith('ups_heard_age'))).toBe(false)
@@ -106,7 +106,7 @@ describe('the metrics of nut_exporter', () => {
       .filter((line) => line !== '' && !line.startsWith('#'))
 
   it('the nut_exporter metrics include each numeric variable, each flag and the device', () => {
-    const found = lines(onBattery(calm()))
+    const found = lines(onBattery(healthySiteState()))
     expect(found).toContain('network_ups_tools_battery_charge{ups="rack"} 70')
     expect(found).toContain('network_ups_tools_input_voltage{ups="rack"} 230.4')
     expect(found).toContain('network_ups_tools_ups_status{ups="rack",flag="OB"} 1')
@@ -118,7 +118,7 @@ describe('the metrics of nut_exporter', () => {
   })
 
   it('the nut_exporter metrics contain no serial number and no duplicate sample', () => {
-    const found = lines(onBattery(calm()))
+    const found = lines(onBattery(healthySiteState()))
     expect(found.join('\n')).not.toContain('12345678')
     expect(found.join('\n')).not.toMatch(/productid|strange|beeper/)
     const names = found.map((line) => line.replace(/ \S+$/, ''))
@@ -126,9 +126,9 @@ describe('the metrics of nut_exporter', () => {
   })
 
   it('the nut_exporter metrics omit a UPS that is not responding, and are empty without a UPS', () => {
-    expect(nutText(unresponsive(onBattery(calm())), NOON, control)).toBe('')
-    expect(nutText(calm(), NOON, control)).toBe('')
-    expect(nutText(onBattery(calm()), NOON, undefined)).toBe('')
+    expect(nutText(unresponsive(onBattery(healthySiteState())), NOON, control)).toBe('')
+    expect(nutText(healthySiteState(), NOON, control)).toBe('')
+    expect(nutText(onBattery(healthySiteState()), NOON, undefined)).toBe('')
     expect(UPS.units).toHaveLength(1)
   })
 })

@@ -1,5 +1,5 @@
-import { isHeard, liveOutage, saysOff, supplyOf, wordsOf } from '../../core/queries/supply.ts'
-import type { HostStep, PowerOutage } from '../../core/state/features/ups.ts'
+import { hasFreshStatus, liveOutage, reportsOutputOff, statusReadingOf, supplyOf } from '../../core/queries/supply.ts'
+import type { OutageHostStep, PowerOutage } from '../../core/state/features/ups.ts'
 import type { State } from '../../core/state/types.ts'
 import type { UpsPolicy } from '../../core/state/ups-policy.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
@@ -7,10 +7,10 @@ import { planRisks } from '../../core/ups/risks.ts'
 import { budgetOf } from '../../core/ups/timing/budget.ts'
 import type { UpsControl } from '../../ports/ups.ts'
 import { labelText, MetricText } from '../metric-text.ts'
-import { asNumber, type Put } from './table.ts'
+import { asNumber, type PutSample } from './table.ts'
 
 const OUTAGE_STAGES: readonly PowerOutage['phase'][] = ['on-battery', 'returning']
-const STEPS: readonly HostStep[] = [
+const STEPS: readonly OutageHostStep[] = [
   'running',
   'preparing',
   'stopping-guests',
@@ -21,7 +21,7 @@ const STEPS: readonly HostStep[] = [
   'on',
 ]
 
-export function collectUps(state: State, now: At, put: Put): void {
+export function collectUps(state: State, now: At, put: PutSample): void {
   const { ups } = state.policy
   if (ups === undefined) return
   for (const { name } of ups.units) collectUnit(state, ups, name, now, put)
@@ -39,13 +39,13 @@ export function collectUps(state: State, now: At, put: Put): void {
   for (const { host } of ups.hosts) collectHost(state, live, host, put)
 }
 
-function collectUnit(state: State, policy: UpsPolicy, name: string, now: At, put: Put): void {
+function collectUnit(state: State, policy: UpsPolicy, name: string, now: At, put: PutSample): void {
   const labels = { ups: name }
   const unit = policy.units.find((each) => each.name === name)
   const row = state.upsUnits[name]
   const known = state.upsNow[name]
   if (unit === undefined) return
-  put('proxmox_watchdog_ups_heard', labels, asNumber(isHeard(state, unit, now) || saysOff(known)))
+  put('proxmox_watchdog_ups_heard', labels, asNumber(hasFreshStatus(state, unit, now) || reportsOutputOff(known)))
   if (known?.heard !== undefined) {
     put('proxmox_watchdog_ups_heard_age_seconds', labels, elapsedMs(known.heard.at, now) / 1_000)
   }
@@ -60,7 +60,7 @@ function collectUnit(state: State, policy: UpsPolicy, name: string, now: At, put
     put('proxmox_watchdog_ups_low_battery', labels, asNumber(row.low))
     put('proxmox_watchdog_ups_forced_shutdown', labels, asNumber(row.fsd === 'ordered'))
   }
-  const words = wordsOf(known)
+  const words = statusReadingOf(known)
   if (words !== undefined) put('proxmox_watchdog_ups_test_failed', labels, asNumber(words.testFailed !== undefined))
   put('proxmox_watchdog_ups_login_refused', labels, asNumber(known?.reading.loginRefused !== undefined))
   const budget = budgetOf(state, policy, name)
@@ -70,7 +70,7 @@ function collectUnit(state: State, policy: UpsPolicy, name: string, now: At, put
   }
 }
 
-function collectHost(state: State, live: PowerOutage | undefined, host: string, put: Put): void {
+function collectHost(state: State, live: PowerOutage | undefined, host: string, put: PutSample): void {
   const cluster = state.policy.hosts.find(({ name }) => name === host)?.cluster ?? ''
   const part = live?.hosts[host]
   const step = part?.step ?? 'running'
@@ -85,10 +85,20 @@ const PREFIX = 'network_ups_tools_'
 /** The status flags that nut_exporter reports as 0 when they are not set. */
 const FLAGS = 'OL OB LB HB RB CHRG DISCHRG BYPASS CAL OFF OVER TRIM BOOST FSD SD'.split(' ')
 /** The labels of `device_info`. The serial number and the MAC address are left empty for privacy. */
-const DEVICE = ['model', 'mfr', 'serial', 'type', 'description', 'contact', 'location', 'part', 'macaddr'] as const
-const PRIVATE: readonly string[] = ['serial', 'macaddr']
+const DEVICE_LABELS = [
+  'model',
+  'mfr',
+  'serial',
+  'type',
+  'description',
+  'contact',
+  'location',
+  'part',
+  'macaddr',
+] as const
+const PRIVATE_LABELS: readonly string[] = ['serial', 'macaddr']
 /** Matches variables that are identifiers rather than measurements, even if their values look like numbers. */
-const NO_NUMBER = /\.(?:serial|id|macaddr|firmware|date|part|productid|vendorid)(?:\.|$)/
+const IDENTIFIER_VARIABLE = /\.(?:serial|id|macaddr|firmware|date|part|productid|vendorid)(?:\.|$)/
 
 /**
  * Renders UPS readings under the names and labels of DRuggeri's nut_exporter, so that its dashboards work. It writes
@@ -104,8 +114,8 @@ export function nutText(state: State, now: At, control: UpsControl | undefined):
   }
   for (const unit of state.policy.ups?.units ?? []) {
     const known = state.upsNow[unit.name]
-    const words = wordsOf(known)
-    if (words === undefined ? !isHeard(state, unit, now) : elapsedMs(words.at, now) > unit.deadMs) continue
+    const words = statusReadingOf(known)
+    if (words === undefined ? !hasFreshStatus(state, unit, now) : elapsedMs(words.at, now) > unit.deadMs) continue
     const variables = control.variables(unit.name)
     const status = (words ?? known?.heard)?.status ?? []
     for (const flag of new Set([...FLAGS, ...status])) {
@@ -119,7 +129,7 @@ export function nutText(state: State, now: At, control: UpsControl | undefined):
     putDevice(unit.name, variables, put)
     const seen = new Set<string>()
     for (const [name, text] of Object.entries(variables)) {
-      const value = NO_NUMBER.test(name) || text.trim() === '' ? Number.NaN : Number(text)
+      const value = IDENTIFIER_VARIABLE.test(name) || text.trim() === '' ? Number.NaN : Number(text)
       const safe = name.replaceAll(/[.-]/g, '_')
       // A duplicate sample would fail the whole scrape.
       if (!Number.isFinite(value) || !/^\w+$/.test(safe) || seen.has(safe)) continue
@@ -134,10 +144,10 @@ type PutInfo = (name: string, help: string, labels: Readonly<Record<string, stri
 
 function putDevice(ups: string, variables: Readonly<Record<string, string>>, put: PutInfo): void {
   const labels = Object.fromEntries(
-    DEVICE.map((label) => {
+    DEVICE_LABELS.map((label) => {
       const value =
         variables[`device.${label}`] ?? (label === 'model' || label === 'mfr' ? variables[`ups.${label}`] : '')
-      return [label, PRIVATE.includes(label) ? '' : (value ?? '')]
+      return [label, PRIVATE_LABELS.includes(label) ? '' : (value ?? '')]
     }),
   )
   put('device_info', 'Information about the UPS, as labels.', { ups, ...labels }, 1)

@@ -4,9 +4,9 @@ import type { Event, State } from '../../core/state/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { PairStatus } from '../../ports/pair.ts'
 import { storeWritable } from '../views/status.ts'
-import { asNumber, type Put } from './table.ts'
+import { asNumber, type PutSample } from './table.ts'
 
-export function collectWatchdog(daemon: Daemon, put: Put): void {
+export function collectWatchdog(daemon: Daemon, put: PutSample): void {
   const health = daemon.health()
   put('proxmox_watchdog_loop_lag_seconds', {}, health.loopLagMs / 1000)
   put('proxmox_watchdog_last_round_timestamp_seconds', {}, (health.lastRoundAt?.wallMs ?? 0) / 1000)
@@ -28,7 +28,7 @@ export function collectWatchdog(daemon: Daemon, put: Put): void {
 
 function collectInstances(
   { role, leader, trouble, uncopiedRows, transactionMs, instances }: PairStatus,
-  put: Put,
+  put: PutSample,
 ): void {
   put('proxmox_watchdog_pair_leader', {}, asNumber(role === 'leader'))
   put('proxmox_watchdog_pair_etcd_up', {}, asNumber(trouble === undefined))
@@ -62,19 +62,19 @@ export class EventCounters {
   }
 
   #count(event: Event): void {
-    raise(this.#events, event.code)
+    increment(this.#events, event.code)
     if (event.host === undefined) return
-    if (event.code === 'cycle-begun') raise(this.#cycles, event.host)
-    if (event.code === 'cycle-would-begin') raise(this.#wouldCycles, event.host)
+    if (event.code === 'cycle-begun') increment(this.#cycles, event.host)
+    if (event.code === 'cycle-would-begin') increment(this.#wouldCycles, event.host)
     if (event.code === 'refused') {
       const refusals = this.#refusals.get(event.host) ?? new Map<string, number>()
       this.#refusals.set(event.host, refusals)
-      for (const guard of event.guards ?? []) raise(refusals, guard)
+      for (const guard of event.guards ?? []) increment(refusals, guard)
     }
   }
 
   /** Every host and every code starts at 0, so that `increase()` sees the first event. */
-  collect(state: State, put: Put): void {
+  collect(state: State, put: PutSample): void {
     for (const [code, [severity]] of Object.entries(EVENT_CODES)) {
       put('proxmox_watchdog_events_total', { code, severity }, this.#events.get(code) ?? 0)
     }
@@ -93,6 +93,6 @@ export class EventCounters {
   }
 }
 
-function raise(counts: Map<string, number>, key: string): void {
+function increment(counts: Map<string, number>, key: string): void {
   counts.set(key, (counts.get(key) ?? 0) + 1)
 }

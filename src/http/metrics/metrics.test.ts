@@ -1,21 +1,21 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { busy } from '../../../test/faces/alert-situation.ts'
+import { busyAlertingStatus } from '../../../test/faces/alert-situation.ts'
 import { ago, MINUTE, SECOND } from '../../../test/faces/clock.ts'
 import { healthyViews } from '../../../test/faces/cluster-situation.ts'
 import { FakeAlerting } from '../../../test/faces/fake-alerting.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
-import { following } from '../../../test/faces/pair-situation.ts'
-import { type Serving, serving } from '../../../test/faces/serving.ts'
-import { calm, cycling, POLICY, stripNow } from '../../../test/faces/situation.ts'
+import { followerPair } from '../../../test/faces/pair-situation.ts'
+import { startTestServer, type TestServer } from '../../../test/faces/serving.ts'
+import { healthySiteState, POLICY, powerCyclingState, stripNow } from '../../../test/faces/situation.ts'
 import { UpdatingDaemon } from '../../../test/faces/updating-daemon.ts'
 import { onBattery, UPS } from '../../../test/faces/ups-situation.ts'
 import { missingPeers, peer } from '../../../test/peers/find-peer.ts'
 import { runChild } from '../../process/run-child.ts'
 import { METRICS } from './table.ts'
 
-let served: Serving
+let served: TestServer
 beforeAll(async () => {
-  served = await serving()
+  served = await startTestServer()
 })
 afterAll(() => served.close())
 
@@ -33,9 +33,9 @@ function lines(text: string, name: string): string[] {
     .map((line) => line.replace('proxmox_watchdog_', ''))
 }
 
-function alerting(over: Partial<ReturnType<typeof busy>> = {}): FakeAlerting {
+function alerting(over: Partial<ReturnType<typeof busyAlertingStatus>> = {}): FakeAlerting {
   const fake = new FakeAlerting()
-  fake.known = busy(over)
+  fake.known = busyAlertingStatus(over)
   served.daemon.alerting = fake
   return fake
 }
@@ -60,13 +60,13 @@ function signs() {
 
 /** Sets up a situation in which every metric has at least one sample. */
 function everything() {
-  Object.assign(served.daemon, { pair: following(served.daemon.now(), { transactionMs: 4 }) })
+  Object.assign(served.daemon, { pair: followerPair(served.daemon.now(), { transactionMs: 4 }) })
   const images = [{ image: 'nas.lan/app:1', places: [], state: 'exists' }]
   Object.assign(served.daemon, { images: () => ({ checkedMs: 0, report: { images, unread: [] } }) })
   const updating = new UpdatingDaemon()
   const { updateRuns, policy } = updating.night.order('run').installs('pve2').sim.state
   Object.assign(served.daemon, { patchRuns: () => updating.patchRuns() })
-  const state = { ...onBattery(cycling()), updateRuns }
+  const state = { ...onBattery(powerCyclingState()), updateRuns }
   const resets = () => [{ cluster: 'home', guest: 'qemu/100', counts: { watchdog: 2, probable: 0, recovery: 1 } }]
   Object.assign(served.daemon, { guestWatchdogs: () => ({ resets }) })
   const round = state.roundNow.now
@@ -116,7 +116,7 @@ function everything() {
 
 describe('metrics', () => {
   it('the metrics show the state of each host', async () => {
-    served.daemon.current = cycling()
+    served.daemon.current = powerCyclingState()
     const text = await scrape()
     expect(lines(text, 'host_up')).toEqual([
       'host_up{host="pve1",cluster="home"} 1',
@@ -147,7 +147,7 @@ describe('metrics', () => {
   })
 
   it('event counters start at 0 and count events', async () => {
-    served.daemon.current = calm()
+    served.daemon.current = healthySiteState()
     expect(lines(await scrape(), 'host_power_cycles_total')[0]).toBe(
       'host_power_cycles_total{host="pve1",cluster="home"} 0',
     )
@@ -165,12 +165,12 @@ describe('metrics', () => {
   })
 
   it('a removed host leaves no series behind', async () => {
-    served.daemon.current = calm({ policy: { ...POLICY, hosts: POLICY.hosts.slice(1) } })
+    served.daemon.current = healthySiteState({ policy: { ...POLICY, hosts: POLICY.hosts.slice(1) } })
     expect(await scrape()).not.toContain('host="pve1"')
   })
 
   it('the mode metric shows a forced dry-run regardless of the configured mode', async () => {
-    served.daemon.current = calm({
+    served.daemon.current = healthySiteState({
       meta: { meta: { key: 'meta', epoch: 1, nextId: 1, forcedDryRun: 'The state was lost.' } },
     })
     expect(await scrape()).toContain('proxmox_watchdog_mode_info{mode="dry-run"} 1')
@@ -178,16 +178,23 @@ describe('metrics', () => {
 
   it('a host that was turned off on purpose is marked as hands-off', async () => {
     const requests = {
-      c: { ...(cycling().claims['claim-3'] as NonNullable<ReturnType<typeof cycling>['claims'][string]>), id: 'c' },
+      c: {
+        ...(powerCyclingState().claims['claim-3'] as NonNullable<
+          ReturnType<typeof powerCyclingState>['claims'][string]
+        >),
+        id: 'c',
+      },
     }
-    served.daemon.current = calm({ claims: { c: { ...requests.c, purpose: 'maintenance', goal: 'hands-off' } } })
+    served.daemon.current = healthySiteState({
+      claims: { c: { ...requests.c, purpose: 'maintenance', goal: 'hands-off' } },
+    })
     expect(lines(await scrape(), 'host_hands_off')[1]).toBe('host_hands_off{host="pve2",cluster="home"} 1')
-    served.daemon.current = calm({ claims: requests })
+    served.daemon.current = healthySiteState({ claims: requests })
     expect(lines(await scrape(), 'host_hands_off')[1]).toBe('host_hands_off{host="pve2",cluster="home"} 0')
   })
 
   it('two concurrent scrapes get the same complete text', async () => {
-    served.daemon.current = cycling()
+    served.daemon.current = powerCyclingState()
     const texts = await Promise.all(Array.from({ length: 8 }, scrape))
     for (const text of texts) expect(lines(text, 'host_up')).toHaveLength(5)
   })
@@ -275,7 +282,7 @@ describe('metrics', () => {
 
   it('a scrape of a thousand hosts is fast', async () => {
     const hosts = Array.from({ length: 1000 }, (_, index) => ({ ...POLICY.hosts[0]!, name: `node${index}` }))
-    served.daemon.current = calm({ policy: { ...POLICY, hosts } })
+    served.daemon.current = healthySiteState({ policy: { ...POLICY, hosts } })
     const text = await scrape()
     expect(lines(text, 'host_up')).toHaveLength(1000)
   })

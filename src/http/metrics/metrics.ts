@@ -1,15 +1,15 @@
 import type { Daemon } from '../../ports/daemon.ts'
 import { labelText, MetricText } from '../metric-text.ts'
-import { clustersNow } from '../views/cluster-models.ts'
+import { currentClusters } from '../views/cluster-models.ts'
 import { collectAlerts } from './collect-alerts.ts'
-import { collectCluster, collectGuestResets, collectNodeSigns } from './collect-cluster.ts'
+import { collectCluster, collectGuestResets, collectNodeAlerts } from './collect-cluster.ts'
 import { collectHosts, collectPower, collectProbes } from './collect-hosts.ts'
 import { collectImages } from './collect-images.ts'
 import { collectPatching, collectUpdates } from './collect-updates.ts'
 import { collectUps, nutText } from './collect-ups.ts'
 import { collectWatchdog, EventCounters } from './collect-watchdog.ts'
-import { spared } from './spared.ts'
-import { METRICS, type Metric, type Put } from './table.ts'
+import { cacheSlowRender } from './spared.ts'
+import { METRICS, type Metric, type PutSample } from './table.ts'
 
 export type Metrics = {
   readonly contentType: string
@@ -20,7 +20,7 @@ export type Metrics = {
 
 export function createMetrics(daemon: Daemon): Metrics {
   const counters = new EventCounters(daemon)
-  const text = spared(
+  const text = cacheSlowRender(
     () => textOf(daemon, counters),
     () => daemon.now().monoMs,
   )
@@ -42,14 +42,14 @@ function textOf(daemon: Daemon, counters: EventCounters): string {
   collectPower(state, now, put)
   if (daemon.alerting !== undefined) collectAlerts(daemon.alerting.status(), now, put)
   collectGuestResets(daemon.guestWatchdogs?.()?.resets() ?? [], put)
-  collectNodeSigns(state, put)
+  collectNodeAlerts(state, put)
   collectUps(state, now, put)
   collectUpdates(state, put)
   collectPatching(daemon.patchRuns?.() ?? [], put)
   collectWatchdog(daemon, put)
   collectImages(daemon.images?.(), put)
   counters.collect(state, put)
-  for (const seen of clustersNow(daemon)) collectCluster(seen, state, put)
+  for (const seen of currentClusters(daemon)) collectCluster(seen, state, put)
   return `${families}${nutText(state, now, daemon.upsControl?.())}`
 }
 
@@ -62,7 +62,7 @@ class Families {
   /** Caches the most recent label text, because consecutive samples often share their labels. */
   #last: { readonly labels: object; readonly text: string } | undefined
 
-  readonly put: Put = (name, labels, value) => {
+  readonly put: PutSample = (name, labels, value) => {
     let samples = this.#samples.get(name)
     if (samples === undefined) {
       samples = new MetricText()

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { spared } from './spared.ts'
+import { cacheSlowRender } from './spared.ts'
 
 /** Returns how many renders a hundred requests within one second cause, if each render takes `ms`. */
 function madeWith(ms: number): number {
@@ -10,7 +10,7 @@ function madeWith(ms: number): number {
     nowMs += ms
     return `${made}`
   }
-  const ask = spared(make, () => nowMs)
+  const ask = cacheSlowRender(make, () => nowMs)
   for (let count = 0; count < 100; count += 1) {
     nowMs = Math.max(nowMs, 10 * count)
     ask()

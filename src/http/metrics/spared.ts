@@ -1,15 +1,15 @@
 /** A text that renders faster than this is not cached. */
-const NOTICEABLE_MS = 20
+const MIN_RENDER_MS = 20
 /** A text is cached for this many times as long as it took to render. */
-const TIMES = 4
+const CACHE_FACTOR = 4
 /** The cache time is capped, because the process may have been suspended while it was rendering. */
-const MAX_MS = 5_000
+const MAX_CACHE_MS = 5_000
 
 /**
  * Caches the result of a slow `make`, so that frequent scrapes cannot starve the probe loop on the same thread. At most
  * a fifth of the time is spent rendering.
  */
-export function spared(make: () => string, nowMs: () => number): () => string {
+export function cacheSlowRender(make: () => string, nowMs: () => number): () => string {
   let kept: string | undefined
   let untilMs = 0
   return () => {
@@ -19,8 +19,8 @@ export function spared(make: () => string, nowMs: () => number): () => string {
     const endedMs = nowMs()
     const tookMs = endedMs - begunMs
     kept = undefined
-    if (tookMs < NOTICEABLE_MS) return text
-    const forMs = Math.min(MAX_MS, TIMES * tookMs)
+    if (tookMs < MIN_RENDER_MS) return text
+    const forMs = Math.min(MAX_CACHE_MS, CACHE_FACTOR * tookMs)
     kept = text
     untilMs = endedMs + forMs
     // Release the text when it expires, because it may be many megabytes.

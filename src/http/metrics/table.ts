@@ -251,7 +251,7 @@ const UPS_METRICS = {
 const probe = ['host', 'cluster', 'channel', 'kind'] as const
 const outlet = ['device', 'outlet', 'label', 'host', 'cluster'] as const
 const device = ['device', 'driver'] as const
-const messenger = ['channel', 'type'] as const
+const channelLabels = ['channel', 'type'] as const
 const none = [] as const
 
 /**
@@ -460,32 +460,32 @@ export const METRICS = {
   proxmox_watchdog_channel_up: {
     type: 'gauge',
     help: 'Whether the channel accepted its last message.',
-    labels: messenger,
+    labels: channelLabels,
   },
   proxmox_watchdog_channel_queue_length: {
     type: 'gauge',
     help: 'Number of messages queued for the channel.',
-    labels: messenger,
+    labels: channelLabels,
   },
   proxmox_watchdog_channel_oldest_queued_age_seconds: {
     type: 'gauge',
     help: 'Age of the oldest message queued for the channel, or 0 if the queue is empty.',
-    labels: messenger,
+    labels: channelLabels,
   },
   proxmox_watchdog_channel_dead_letters: {
     type: 'gauge',
     help: 'Messages for the channel that were rejected permanently or have expired.',
-    labels: messenger,
+    labels: channelLabels,
   },
   proxmox_watchdog_channel_last_delivered_timestamp_seconds: {
     type: 'gauge',
     help: 'When the channel last accepted a message; missing if it never has.',
-    labels: messenger,
+    labels: channelLabels,
   },
   proxmox_watchdog_channel_deliveries_total: {
     type: 'counter',
     help: 'Delivery attempts to the channel, by result: delivered, or the error code.',
-    labels: [...messenger, 'result'],
+    labels: [...channelLabels, 'result'],
   },
   proxmox_watchdog_drill_success: {
     type: 'gauge',
@@ -619,6 +619,6 @@ type MetricName = keyof typeof METRICS
 type LabelsOf<Name extends MetricName> = Readonly<Record<(typeof METRICS)[Name]['labels'][number], string>>
 
 /** Records one sample of a metric. The compiler checks the labels against the table. */
-export type Put = <Name extends MetricName>(name: Name, labels: LabelsOf<Name>, value: number) => void
+export type PutSample = <Name extends MetricName>(name: Name, labels: LabelsOf<Name>, value: number) => void
 
 export const asNumber = (yes: boolean): number => (yes ? 1 : 0)

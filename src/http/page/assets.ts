@@ -19,18 +19,18 @@ const CONTENT_SECURITY_POLICY = [
 ].join('; ')
 
 /** Each file under this path has the hash of its content in its name. */
-const HASHED = '/assets/'
-const NAMED = ['/', '/manifest.webmanifest', '/icon.svg', '/icon-192.png', '/icon-512.png']
+const HASHED_PREFIX = '/assets/'
+const FIXED_PATHS = ['/', '/manifest.webmanifest', '/icon.svg', '/icon-192.png', '/icon-512.png']
 
 /** Serves the page at `/`. The files are loaded at the first request, and a failed load is retried at the next one. */
 export function addPageAssets(app: Hono, load: () => Promise<PageFiles> = loadFiles): void {
   let files: Promise<PageFiles> | undefined
-  app.on('GET', [...NAMED, `${HASHED}:name`], async (context) => {
+  app.on('GET', [...FIXED_PATHS, `${HASHED_PREFIX}:name`], async (context) => {
     files ??= load().catch((error: unknown) => {
       files = undefined
       throw error
     })
-    return answer(context, await files)
+    return serveFile(context, await files)
   })
 }
 
@@ -38,13 +38,13 @@ async function loadFiles(): Promise<PageFiles> {
   return (await import('./files.ts')).loadPageFiles()
 }
 
-function answer(context: Context, files: PageFiles): Response | Promise<Response> {
+function serveFile(context: Context, files: PageFiles): Response | Promise<Response> {
   const { path } = context.req
   const file = files.get(path === '/' ? 'index.html' : path.slice(1))
   if (file === undefined) return context.notFound()
   const headers = {
     'content-type': file.type,
-    'cache-control': path.startsWith(HASHED) ? 'public, max-age=31536000, immutable' : 'no-cache',
+    'cache-control': path.startsWith(HASHED_PREFIX) ? 'public, max-age=31536000, immutable' : 'no-cache',
     // The ETag is weak, because it covers the content in all of its encodings.
     etag: `W/"${file.hash}"`,
     vary: 'accept-encoding',

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import type { Overview, Row, Tables, TableUpdate, Update } from '../../api/page.ts'
+import type { Overview, OverviewUpdate, Row, Tables, TableUpdate } from '../../api/page.ts'
 
 type Stamped<T> = { readonly value: T; readonly changed: number }
 type Table = {
@@ -21,7 +21,7 @@ const TABLES: Record<keyof Tables, true> = {
  * Holds the latest overview, with each part stamped with the version in which it last changed. This yields the changes
  * for a client at any older version without keeping a backlog.
  */
-export class Changes {
+export class OverviewTracker {
   readonly #epoch = randomUUID().slice(0, 8)
   readonly #sections = new Map<string, Stamped<unknown>>()
   readonly #tables = new Map<string, Table>()
@@ -50,7 +50,7 @@ export class Changes {
   }
 
   /** Returns the changes since `version`, or the full overview if this process did not issue that version. */
-  since(version: string | undefined): Omit<Update, 'now'> {
+  since(version: string | undefined): Omit<OverviewUpdate, 'now'> {
     if (version === this.version) return { version }
     const [epoch, count] = version?.split('-') ?? []
     const known = epoch === this.#epoch && Number(count) < this.#count ? Number(count) : 0

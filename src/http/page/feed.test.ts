@@ -2,11 +2,11 @@ import { Writable } from 'node:stream'
 import fc from 'fast-check'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
-import { cycling } from '../../../test/faces/situation.ts'
-import { applyUpdate, HEARTBEAT_MS, type Overview, type Update } from '../../api/page.ts'
-import { Changes } from './changes.ts'
+import { powerCyclingState } from '../../../test/faces/situation.ts'
+import { applyUpdate, HEARTBEAT_MS, type Overview, type OverviewUpdate } from '../../api/page.ts'
+import { OverviewTracker } from './changes.ts'
 import { Feed, MAX_STALL_MS } from './feed.ts'
-import { overviews } from './overview.ts'
+import { createOverviewBuilder } from './overview.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
@@ -14,11 +14,11 @@ const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms)
 
 function site() {
   const daemon = new FakeDaemon()
-  const overview = vi.fn(overviews(daemon))
+  const overview = vi.fn(createOverviewBuilder(daemon))
   const onFault = vi.fn()
   const feed = new Feed({ overview, wallMs: Date.now, onFault })
   const open = (stalls = false) => {
-    const updates: Update[] = []
+    const updates: OverviewUpdate[] = []
     const out = new Writable({
       highWaterMark: 1,
       write(chunk, _, done) {
@@ -36,7 +36,7 @@ test('a change is computed once and reaches fifty pages within a second, as only
   const { daemon, overview, open } = site()
   const pages = Array.from({ length: 50 }, () => open())
   await pass(1)
-  daemon.current = cycling()
+  daemon.current = powerCyclingState()
   await pass(900)
   for (const { updates } of pages) expect(updates.map(({ tables }) => tables?.hosts?.rows.length)).toEqual([5, 1])
   expect(overview).toHaveBeenCalledTimes(2)
@@ -59,7 +59,7 @@ test('no data is buffered for a stalled client, and it is eventually disconnecte
   const [stalled, healthy] = [open(true), open()]
   await pass(1)
   const waiting = stalled.out.writableLength
-  daemon.current = cycling()
+  daemon.current = powerCyclingState()
   await pass(MAX_STALL_MS - 1_000)
   expect([stalled.out.writableLength, stalled.out.destroyed]).toEqual([waiting, false])
   await pass(2_000)
@@ -78,7 +78,7 @@ test('an internal error ends the streams instead of leaving them looking healthy
 })
 
 test('a page ends up with the newest overview whichever updates and restarts it has missed', async () => {
-  const base = await overviews(new FakeDaemon())()
+  const base = await createOverviewBuilder(new FakeDaemon())()
   const step = fc.record({
     hosts: fc.shuffledSubarray([...base.hosts]),
     firing: fc.nat(1),
@@ -87,11 +87,11 @@ test('a page ends up with the newest overview whichever updates and restarts it 
   })
   fc.assert(
     fc.property(fc.array(step), (steps) => {
-      let changes = new Changes()
+      let changes = new OverviewTracker()
       let page: Overview | undefined
       let version: string | undefined
       for (const { hosts, firing, asks, restart } of steps) {
-        if (restart === 0) changes = new Changes()
+        if (restart === 0) changes = new OverviewTracker()
         const overview = {
           ...base,
           firing,
@@ -99,7 +99,7 @@ test('a page ends up with the newest overview whichever updates and restarts it 
         }
         changes.take(overview)
         if (!asks) continue
-        const update: Update = JSON.parse(JSON.stringify(changes.since(version)))
+        const update: OverviewUpdate = JSON.parse(JSON.stringify(changes.since(version)))
         page = applyUpdate(page, update)
         version = update.version
         expect(page).toEqual(overview)

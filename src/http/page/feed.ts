@@ -1,19 +1,19 @@
 import type { Writable } from 'node:stream'
-import { HEARTBEAT_MS, type Overview, type Update } from '../../api/page.ts'
+import { HEARTBEAT_MS, type Overview, type OverviewUpdate } from '../../api/page.ts'
 import { eventFrame } from '../server-sent-events.ts'
-import { Changes } from './changes.ts'
+import { OverviewTracker } from './changes.ts'
 
 export const MAX_PAGE_STREAMS = 100
 /** A client that reads nothing for this long is disconnected. Nothing more is written to it while it is stalled. */
 export const MAX_STALL_MS = 30_000
-export const LOOK_EVERY_MS = 500
+export const REFRESH_INTERVAL_MS = 500
 /**
  * After each refresh, the feed waits this many times as long as the refresh took, so that probe rounds get the thread
  * on a site of any size.
  */
-const REST_FACTOR = 4
+const IDLE_FACTOR = 4
 
-export type FeedParts = {
+export type FeedOptions = {
   readonly overview: () => Promise<Overview>
   readonly wallMs: () => number
   readonly onFault?: (error: unknown) => void
@@ -23,14 +23,14 @@ type Reader = { readonly out: Writable; readonly mayRead: () => boolean; version
 
 /** Keeps every open page up to date from one shared overview. It is idle while no page is open. */
 export class Feed {
-  readonly #parts: FeedParts
-  readonly #changes = new Changes()
+  readonly #parts: FeedOptions
+  readonly #changes = new OverviewTracker()
   readonly #readers = new Set<Reader>()
   #timer: NodeJS.Timeout | undefined
-  #look: Promise<void> = Promise.resolve()
-  #nextLookMs = 0
+  #lastRefresh: Promise<void> = Promise.resolve()
+  #nextRefreshMs = 0
 
-  constructor(parts: FeedParts) {
+  constructor(parts: FeedOptions) {
     this.#parts = parts
   }
 
@@ -38,7 +38,7 @@ export class Feed {
     return this.#readers.size >= MAX_PAGE_STREAMS
   }
 
-  async poll(version: string | undefined): Promise<Update> {
+  async poll(version: string | undefined): Promise<OverviewUpdate> {
     await this.#refresh()
     return this.#update(version)
   }
@@ -59,18 +59,19 @@ export class Feed {
 
   #refresh(): Promise<void> {
     const startedMs = performance.now()
-    if (startedMs < this.#nextLookMs) return this.#look
-    this.#nextLookMs = Number.POSITIVE_INFINITY
-    this.#look = this.#parts
+    if (startedMs < this.#nextRefreshMs) return this.#lastRefresh
+    this.#nextRefreshMs = Number.POSITIVE_INFINITY
+    this.#lastRefresh = this.#parts
       .overview()
       .then((overview) => this.#changes.take(overview))
       .finally(() => {
-        this.#nextLookMs = startedMs + Math.max(LOOK_EVERY_MS, (1 + REST_FACTOR) * (performance.now() - startedMs))
+        this.#nextRefreshMs =
+          startedMs + Math.max(REFRESH_INTERVAL_MS, (1 + IDLE_FACTOR) * (performance.now() - startedMs))
       })
-    return this.#look
+    return this.#lastRefresh
   }
 
-  #update(version: string | undefined): Update {
+  #update(version: string | undefined): OverviewUpdate {
     return { ...this.#changes.since(version), now: this.#parts.wallMs() }
   }
 
@@ -85,7 +86,7 @@ export class Feed {
       return this.hangUp()
     }
     clearTimeout(this.#timer)
-    const waitMs = Math.min(LOOK_EVERY_MS, Math.max(1, Math.ceil(this.#nextLookMs - performance.now())))
+    const waitMs = Math.min(REFRESH_INTERVAL_MS, Math.max(1, Math.ceil(this.#nextRefreshMs - performance.now())))
     this.#timer = setTimeout(() => void this.#tick(), waitMs).unref()
   }
 
@@ -95,7 +96,7 @@ export class Feed {
     const frames = new Map<string | undefined, Buffer>()
     for (const reader of this.#readers) {
       const quietMs = nowMs - reader.sentMs
-      if (reader.version === version && quietMs < HEARTBEAT_MS - LOOK_EVERY_MS) continue
+      if (reader.version === version && quietMs < HEARTBEAT_MS - REFRESH_INTERVAL_MS) continue
       const isStalled = reader.out.writableNeedDrain
       if (reader.out.destroyed || !reader.mayRead() || (isStalled && quietMs > MAX_STALL_MS)) this.#drop(reader)
       else if (!isStalled) {

@@ -1,13 +1,13 @@
 import type { PowerPlan } from '../../api/page.ts'
-import { clusterSentences, NOT_OVER, planTitle, ROUTINE } from '../../api/words/ups-plan.ts'
+import { clusterSentences, FORECAST_UNFINISHED, planTitle, ROUTINE_EVENT_CODES } from '../../api/words/ups-plan.ts'
 import { forecastOutage } from '../../core/plan/ups/forecast.ts'
 import { planRisks } from '../../core/ups/risks.ts'
-import { answerApart } from '../../process/ask-apart.ts'
-import type { PlanQuestion } from './plan.ts'
+import { serveParentRequest } from '../../process/ask-apart.ts'
+import type { ForecastInput } from './plan.ts'
 
 // Computes one forecast. This runs in a child process that plan.ts starts, so its memory is freed when it exits.
 
-function planOf({ state, at }: PlanQuestion): PowerPlan {
+function planOf({ state, at }: ForecastInput): PowerPlan {
   const { ups } = state.policy
   const forecast = forecastOutage(state, at)
   if (ups === undefined || forecast === undefined) throw new TypeError('a forecast needs a UPS')
@@ -17,10 +17,10 @@ function planOf({ state, at }: PlanQuestion): PowerPlan {
       ...planRisks(state, ups).map(
         ({ grave, sentence }) => ({ tone: grave ? 'critical' : 'warning', sentence }) as const,
       ),
-      ...(forecast.ends === 'over' ? [] : [{ tone: 'warning', sentence: NOT_OVER } as const]),
+      ...(forecast.ends === 'over' ? [] : [{ tone: 'warning', sentence: FORECAST_UNFINISHED } as const]),
     ],
     timeline: forecast.timeline
-      .filter(({ code }) => !ROUTINE.has(code))
+      .filter(({ code }) => !ROUTINE_EVENT_CODES.has(code))
       .map(({ afterMs, code, sentence }) => ({ afterMs, sentence, supposed: code === 'supposed' })),
     hosts: forecast.hosts,
     clusters: forecast.clusters.flatMap((each) =>
@@ -30,4 +30,4 @@ function planOf({ state, at }: PlanQuestion): PowerPlan {
   }
 }
 
-answerApart(planOf)
+serveParentRequest(planOf)

@@ -1,11 +1,11 @@
 import type { AlertingBrief } from '../../api/alerts.ts'
-import type { AlertRow, DeviceRow, Remark, Sections, Sentence, Tone } from '../../api/page.ts'
+import type { AlertRow, DeviceRow, Sections, Sentence, StatusMessage, Tone } from '../../api/page.ts'
 import type { Host, Status } from '../../api/status.ts'
 import { operationTitle, outletName } from '../../api/words/power.ts'
-import { deliveryTroubles, healthySentence, isolation, watchTroubles } from '../../api/words/status.ts'
-import { clause, count } from '../../core/phrase.ts'
+import { deliveryProblems, healthySentence, isolationNotice, monitoringProblems } from '../../api/words/status.ts'
+import { asClause, count } from '../../core/phrase.ts'
 import type { At } from '../../core/time.ts'
-import { named } from '../views/cluster.ts'
+import { abbreviateNames } from '../views/cluster.ts'
 import { byTone, nextOf } from './rows.ts'
 
 export type Headline = Sections['headline']
@@ -26,7 +26,7 @@ export function siteHeadlines(
   // If a host is down or wedged, the first problem in the list is about that host.
   const lost = mostUrgent(status)
   if (site[0] !== undefined && lost !== undefined) {
-    site[0] = { ...site[0], host: lost.name, doing: doingAbout(lost, status, now) }
+    site[0] = { ...site[0], host: lost.name, doing: describeResponse(lost, status, now) }
   }
   const missing = hosts.filter(({ verdict, failures }) => verdict === 'up' && failures > 0)
   const locked = hosts.filter(({ verdict, lockout }) => verdict === 'up' && lockout !== undefined)
@@ -35,22 +35,22 @@ export function siteHeadlines(
   const all: Headline[] = [
     // These come first, because they make all the information below unreliable.
     ...toned('critical', health.live ? [] : [`The watchdog is unhealthy. ${health.reasons.join(' ')}`]),
-    ...toned('critical', isolation(status)),
+    ...toned('critical', isolationNotice(status)),
     ...toned(
       'critical',
-      stuck.map(({ legs }) => `Turning on ${named(legs.map(outletName))} failed, and is being retried.`),
+      stuck.map(({ legs }) => `Turning on ${abbreviateNames(legs.map(outletName))} failed, and is being retried.`),
     ),
     ...site,
     ...toned(
       'warning',
-      switching.map((operation) => `${clause(operationTitle(operation))}.`),
+      switching.map((operation) => `${asClause(operationTitle(operation))}.`),
     ),
-    ...aboutHosts(missing, 'not responding', status, now),
-    ...aboutHosts(locked, 'locked out', status, now),
-    ...toned('warning', watchTroubles(status)),
+    ...hostHeadlines(missing, 'not responding', status, now),
+    ...hostHeadlines(locked, 'locked out', status, now),
+    ...toned('warning', monitoringProblems(status)),
     ...devices
       .filter(({ tone }) => tone === 'warning')
-      .map(({ id, tone, sentence }) => ({ tone, sentence: `Power device ${id} is ${clause(sentence)}.` })),
+      .map(({ id, tone, sentence }) => ({ tone, sentence: `Power device ${id} is ${asClause(sentence)}.` })),
   ]
   // Before the first round every host is unknown, which is not a problem.
   if (all.some(({ tone }) => health.ready || tone === 'critical')) return all
@@ -66,11 +66,11 @@ function mostUrgent({ hosts, operations }: Status): Host | undefined {
   return lost.find(({ name }) => switched.has(name)) ?? lost[0]
 }
 
-function aboutHosts(hosts: readonly Host[], what: string, status: Status, now: At): Headline[] {
+function hostHeadlines(hosts: readonly Host[], what: string, status: Status, now: At): Headline[] {
   const [first] = hosts
   if (first === undefined) return []
-  const sentence = `${named(hosts.map(({ name }) => name))} ${hosts.length === 1 ? 'is' : 'are'} ${what}.`
-  const doing = hosts.length === 1 ? doingAbout(first, status, now) : undefined
+  const sentence = `${abbreviateNames(hosts.map(({ name }) => name))} ${hosts.length === 1 ? 'is' : 'are'} ${what}.`
+  const doing = hosts.length === 1 ? describeResponse(first, status, now) : undefined
   return [{ tone: 'warning', sentence, host: first.name, doing }]
 }
 
@@ -88,7 +88,7 @@ const LASTING_GUARDS = [
   'protected-outlet',
 ]
 
-function doingAbout(host: Host, { operations, requests }: Status, now: At): Sentence | undefined {
+function describeResponse(host: Host, { operations, requests }: Status, now: At): Sentence | undefined {
   const next = nextOf(host, now)
   const operation = operations.find(({ target }) => target === host.name)
   if (operation?.kind === 'cycle') {
@@ -135,15 +135,15 @@ const LAGGING_ALERTS = ['ProxmoxHostDown', 'ProxmoxHostWedged', 'ProxmoxPowerCyc
 function alertHeadline({ name, severity, summary, acknowledgedBy }: AlertRow): Headline {
   const doing = acknowledgedBy === undefined ? undefined : { sentence: `Acknowledged by ${acknowledgedBy}.` }
   if (LAGGING_ALERTS.includes(name))
-    return { tone: 'warning', sentence: `The alert “${clause(summary)}” has not resolved yet.`, doing }
-  return { tone: severity === 'warning' ? 'warning' : 'critical', sentence: `${clause(summary)}.`, doing }
+    return { tone: 'warning', sentence: `The alert “${asClause(summary)}” has not resolved yet.`, doing }
+  return { tone: severity === 'warning' ? 'warning' : 'critical', sentence: `${asClause(summary)}.`, doing }
 }
 
 /** Lists the problems with delivering notifications. They are critical if all configured channels are failing. */
-export function undeliveredOf(brief: AlertingBrief): Remark[] {
+export function undeliveredOf(brief: AlertingBrief): StatusMessage[] {
   const tone = brief.channels > 0 && brief.failing.length >= brief.channels ? 'critical' : 'warning'
   // Only known first words are capitalized, so that a server name keeps its spelling.
   const capital = (words: string) =>
     words.replace(/^(?:nobody|channel|the) /, (word) => word.charAt(0).toUpperCase() + word.slice(1))
-  return deliveryTroubles(brief).map((words) => ({ tone, sentence: `${capital(words)}.` }))
+  return deliveryProblems(brief).map((words) => ({ tone, sentence: `${capital(words)}.` }))
 }

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { incident, troubled } from '../../../test/faces/alert-situation.ts'
+import { alertingWithProblems, incident } from '../../../test/faces/alert-situation.ts'
 import { ago, HOUR, MINUTE, NOON } from '../../../test/faces/clock.ts'
 import { healthyViews, nodeDownViews } from '../../../test/faces/cluster-situation.ts'
 import { FakeAlerting } from '../../../test/faces/fake-alerting.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
-import { calm, cycling, hostNow, POLICY, stripNow } from '../../../test/faces/situation.ts'
+import { healthySiteState, hostNow, POLICY, powerCyclingState, stripNow } from '../../../test/faces/situation.ts'
 import { night } from '../../../test/sim/power/story.ts'
 import { silenceRequest } from '../../api/alerts.ts'
 import type { Incident } from '../../core/alert-catalog/types.ts'
@@ -14,14 +14,16 @@ import { judgeCluster } from '../../core/cluster/model.ts'
 import { decide } from '../../core/decide.ts'
 import type { HostNow } from '../../core/state/types.ts'
 import { later } from '../../core/time.ts'
-import { MAX_PAGE_ALERTS, overviews } from './overview.ts'
+import { createOverviewBuilder, MAX_PAGE_ALERTS } from './overview.ts'
 import { guestRows } from './rows.ts'
 
-const look = (over: Partial<FakeDaemon> = {}) => overviews(Object.assign(new FakeDaemon(), over))()
+const look = (over: Partial<FakeDaemon> = {}) => createOverviewBuilder(Object.assign(new FakeDaemon(), over))()
 const firing = (...incidents: Incident[]) => ({
   alerting: Object.assign(new FakeAlerting(), { incidents, known: { firing: { info: incidents.length } } }),
 })
-const pve2 = (now: HostNow) => ({ current: calm({ hostsNow: { ...calm().hostsNow, pve2: now } }) })
+const pve2 = (now: HostNow) => ({
+  current: healthySiteState({ hostsNow: { ...healthySiteState().hostsNow, pve2: now } }),
+})
 
 test.each<[string, Partial<FakeDaemon>, string, string]>([
   [
@@ -34,13 +36,13 @@ test.each<[string, Partial<FakeDaemon>, string, string]>([
   ['a missed round', pve2(hostNow('pve2', 'up', 1)), 'warning', 'pve2 is not responding.'],
   [
     'a dead host',
-    { current: cycling(), ...firing(incident(1, { annotations: { summary: 'x' } })) },
+    { current: powerCyclingState(), ...firing(incident(1, { annotations: { summary: 'x' } })) },
     'critical',
     'pve2 is down.',
   ],
   [
     'a strip that is away',
-    { current: calm({ devicesNow: { strip: stripNow({ reachable: false }) } }) },
+    { current: healthySiteState({ devicesNow: { strip: stripNow({ reachable: false }) } }) },
     'warning',
     'Power device strip is not responding.',
   ],
@@ -53,13 +55,13 @@ test.each<[string, Partial<FakeDaemon>, string, string]>([
   ],
   [
     'lost rounds',
-    { current: cycling(), wrong: { live: false, reasons: ['A round was lost.'] } },
+    { current: powerCyclingState(), wrong: { live: false, reasons: ['A round was lost.'] } },
     'critical',
     'The watchdog is unhealthy. A round was lost.',
   ],
   [
     'the first round',
-    { current: calm({ hostsNow: {} }), wrong: { ready: false } },
+    { current: healthySiteState({ hostsNow: {} }), wrong: { ready: false } },
     'unknown',
     'Waiting for the results of the first probe round.',
   ],
@@ -69,7 +71,10 @@ test.each<[string, Partial<FakeDaemon>, string, string]>([
 
 test('a host in a power cycle comes first, and the headline says when it is turned on', async () => {
   const at = later(NOON, MINUTE)
-  const { headline, hosts, devices } = await look({ current: cycling(), nextSteps: { pve2: { sentence: 'On.', at } } })
+  const { headline, hosts, devices } = await look({
+    current: powerCyclingState(),
+    nextSteps: { pve2: { sentence: 'On.', at } },
+  })
   expect(headline.doing).toEqual({ sentence: expect.stringContaining('pve2 is being power-cycled'), due: at.wallMs })
   expect(hosts[0]).toMatchObject({ id: 'pve2', tone: 'critical', cycles: 2, watts: 0, next: { due: at.wallMs } })
   expect(devices[0]?.outlets.map(({ host }) => host)).toEqual(['pve1', 'pve2', 'pve3', undefined, undefined, 'pve4'])
@@ -97,7 +102,7 @@ test('the headline says that the power failure plan controls the hosts that it s
 
 test('the mode is armed, paused or dry-run, and a pause includes the action that ends it', async () => {
   const order = { order: 'pause', target: '*', by: 'web:admin', reason: 'cables' } as const
-  const paused = decide(calm(), { kind: 'operator', order }, NOON).state
+  const paused = decide(healthySiteState(), { kind: 'operator', order }, NOON).state
   expect((await look()).mode).toMatchObject({ state: 'armed', resumable: false })
   expect(await look({ current: paused })).toMatchObject({
     mode: { state: 'paused', resumable: true },
@@ -107,7 +112,9 @@ test('the mode is armed, paused or dry-run, and a pause includes the action that
 })
 
 test('a failing channel, a missing channel and broken alerting are each reported', async () => {
-  expect((await look({ alerting: troubled() })).undelivered[0]?.sentence).toMatch(/^Channel \S+ has been failing for/)
+  expect((await look({ alerting: alertingWithProblems() })).undelivered[0]?.sentence).toMatch(
+    /^Channel \S+ has been failing for/,
+  )
   expect((await look()).undelivered[0]?.sentence).toBe('Nobody is notified, since no channel is configured.')
   const alerting = new FakeAlerting()
   alerting.status = () => {
@@ -140,7 +147,7 @@ test('only stopped guests that should be running are listed as down', () => {
 
 test('ages stay true when the wall clock is set, and rounds that have stopped are marked stale', async () => {
   const clock = { ...NOON, wallMs: NOON.wallMs + 5 * HOUR }
-  const { hosts, watchdog } = await look({ clock, current: cycling() })
+  const { hosts, watchdog } = await look({ clock, current: powerCyclingState() })
   expect(hosts[0]?.since).toBe(clock.wallMs - 2 * MINUTE)
   expect(watchdog.stale).toBe(false)
   expect((await look({ wrong: { lastRoundAt: ago(HOUR) } })).watchdog.stale).toBe(true)
@@ -148,7 +155,7 @@ test('ages stay true when the wall clock is set, and rounds that have stopped ar
 
 test('the passing of time changes no row, and an unchanged state is served from the cache', async () => {
   const daemon = new FakeDaemon()
-  const overview = overviews(daemon)
+  const overview = createOverviewBuilder(daemon)
   const first = await overview()
   expect((await overview()).hosts).toBe(first.hosts)
   daemon.clock = later(NOON, 7_321)

@@ -1,18 +1,18 @@
 import type { Action, Overview, Sections } from '../../api/page.ts'
 import type { PowerRequest } from '../../api/power.ts'
 import type { Status } from '../../api/status.ts'
-import { spell } from '../../api/words/format.ts'
+import { durationText } from '../../api/words/format.ts'
 import { instanceLines } from '../../api/words/pair.ts'
 import { requestLines } from '../../api/words/power.ts'
-import { dryRun } from '../../api/words/status.ts'
+import { dryRunNotice } from '../../api/words/status.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'
 import type { At } from '../../core/time.ts'
 import { configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { briefOf } from '../views/alerts.ts'
-import { clustersNow } from '../views/cluster-models.ts'
+import { currentClusters } from '../views/cluster-models.ts'
 import { eventsOf } from '../views/events.ts'
-import { leftMs, maybe } from '../views/moments.ts'
+import { leftMs, mapDefined } from '../views/moments.ts'
 import { outletsOf } from '../views/power.ts'
 import { STATUS_EVENTS, statusOf } from '../views/status.ts'
 import { headlineOf, siteHeadlines, undeliveredOf } from './headline.ts'
@@ -26,11 +26,11 @@ export const MAX_PAGE_ALERTS = 200
  * How long the site overview is reused while the state is unchanged. Ages in sentences and staleness are accurate to
  * this interval.
  */
-const SITE_GOOD_FOR_MS = 5_000
+const SITE_CACHE_MS = 5_000
 const STALE_INTERVALS = 3
 
 /** Returns a function that builds the overview. The part that grows with the site is cached until its inputs change. */
-export function overviews(daemon: Daemon): () => Promise<Overview> {
+export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
   let last:
     | { readonly sources: readonly unknown[]; readonly at: At; readonly site: ReturnType<typeof siteOf> }
     | undefined
@@ -39,7 +39,7 @@ export function overviews(daemon: Daemon): () => Promise<Overview> {
     const now = daemon.now()
     const sources = [daemon.state(), daemon.health().live, ...(daemon.clusters?.() ?? []).map((watch) => watch.views())]
     const isSame = sources.every((source, index) => source === last?.sources[index])
-    if (last === undefined || !isSame || Math.abs(now.wallMs - last.at.wallMs) >= SITE_GOOD_FOR_MS) {
+    if (last === undefined || !isSame || Math.abs(now.wallMs - last.at.wallMs) >= SITE_CACHE_MS) {
       last = { sources, at: now, site: siteOf(daemon, now) }
     }
     const { headlines, watchdog, requests, ...site } = last.site
@@ -61,7 +61,7 @@ function siteOf(daemon: Daemon, now: At) {
   const state = daemon.state()
   const status = statusOf(daemon, [])
   const { version, started, round, health } = status
-  const models = clustersNow(daemon).map(({ model }) => model)
+  const models = currentClusters(daemon).map(({ model }) => model)
   const devices = deviceRows(status, outletsOf(state, now))
   const powerFailure = powerFailureOf(state, now)
   return {
@@ -71,7 +71,7 @@ function siteOf(daemon: Daemon, now: At) {
       version,
       started: momentOf(started, now),
       intervalMs: round.intervalMs,
-      lastRound: maybe(health.lastRound, (at) => momentOf(at, now)),
+      lastRound: mapDefined(health.lastRound, (at) => momentOf(at, now)),
       stale: (health.lastRound ?? started).agoMs > STALE_INTERVALS * round.intervalMs,
     },
     powerFailure,
@@ -104,7 +104,7 @@ function pairSection({ pair }: Status): Sections['pair'] {
 function modeOf(status: Status): Sections['mode'] {
   const holds = status.requests.filter(({ target, goal }) => target === '*' && goal === 'hands-off')
   const resumable = holds.some(({ purpose }) => purpose === 'operator') || status.dryRunForced !== undefined
-  const [dry] = dryRun(status)
+  const [dry] = dryRunNotice(status)
   if (dry !== undefined) return { state: 'dry-run', sentence: dry, resumable }
   if (holds.length > 0) return { state: 'paused', sentence: 'Recovery of all hosts is paused.', resumable }
   return { state: 'armed', sentence: 'A host that goes down is power-cycled, unless a guard blocks it.', resumable }
@@ -121,7 +121,7 @@ function endOf({ purpose, goal, target }: PowerRequest): Action | undefined {
 function disarmRequest({ cluster, node, goal, by, rearmAt, note }: DisarmRow, now: At): Sections['requests'][number] {
   const id = `node-watchdog ${cluster}/${node}`
   if (goal === 'armed') return { id, sentence: `Watchdog of ${node}: ${note}` }
-  const long = rearmAt === undefined ? 'permanently' : `for another ${spell(leftMs(rearmAt, now))}`
+  const long = rearmAt === undefined ? 'permanently' : `for another ${durationText(leftMs(rearmAt, now))}`
   return {
     id,
     sentence: `Watchdog of ${node}: disarmed by ${by} ${long}. ${note}`,

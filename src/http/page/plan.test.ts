@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest'
 import { MINUTE, night } from '../../../test/sim/power/story.ts'
-import { forecasts, MAX_FORECAST_MS } from './plan.ts'
+import { createForecaster, MAX_FORECAST_MS } from './plan.ts'
 
 function open(closing = new AbortController().signal) {
   const site = night()
-  return { site, forecast: forecasts({ state: () => site.state, now: () => site.now() }, closing) }
+  return { site, forecast: createForecaster({ state: () => site.state, now: () => site.now() }, closing) }
 }
 
 test('concurrent requests share one forecast, and a power failure triggers a new one', async () => {

@@ -4,31 +4,34 @@ import type { Result } from '../../core/result.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { askApart } from '../../process/ask-apart.ts'
+import { runInSubprocess } from '../../process/ask-apart.ts'
 
-export type PlanQuestion = { readonly state: State; readonly at: At }
-type Planned = Result<{ plan: PowerPlan }>
+export type ForecastInput = { readonly state: State; readonly at: At }
+type ForecastResult = Result<{ plan: PowerPlan }>
 
 const PROGRAM = new URL('./forecasting.ts', import.meta.url)
 export const MAX_FORECAST_MS = 60_000
 const MAX_HEAP_MIB = 256
-const GOOD_FOR_MS = 10_000
+const CACHE_MS = 10_000
 
 /**
  * Returns a function that computes one forecast at a time. Concurrent callers share the result, and so do later ones
  * while it is still current.
  */
-export function forecasts(daemon: Pick<Daemon, 'state' | 'now'>, closing: AbortSignal): () => Promise<Planned> {
-  let last: { readonly state: State; readonly planned: Promise<Planned>; endedMs?: number } | undefined
+export function createForecaster(
+  daemon: Pick<Daemon, 'state' | 'now'>,
+  closing: AbortSignal,
+): () => Promise<ForecastResult> {
+  let last: { readonly state: State; readonly planned: Promise<ForecastResult>; endedMs?: number } | undefined
   const isOutdated = (state: State) =>
     last?.endedMs !== undefined &&
-    (performance.now() - last.endedMs > GOOD_FOR_MS ||
+    (performance.now() - last.endedMs > CACHE_MS ||
       state.policy !== last.state.policy ||
       liveOutage(state)?.phase !== liveOutage(last.state)?.phase)
   return async () => {
     const state = daemon.state()
     if (last === undefined || isOutdated(state))
-      last = { state, planned: forecastApart({ state, at: daemon.now() }, closing) }
+      last = { state, planned: forecastInChildProcess({ state, at: daemon.now() }, closing) }
     const shared = last
     const planned = await shared.planned
     shared.endedMs ??= performance.now()
@@ -39,8 +42,8 @@ export function forecasts(daemon: Pick<Daemon, 'state' | 'now'>, closing: AbortS
 /**
  * Computes a forecast in a child process. It simulates hours of decisions, which would otherwise delay probe rounds.
  */
-async function forecastApart(question: PlanQuestion, signal: AbortSignal): Promise<Planned> {
-  const asked = await askApart<PowerPlan>(PROGRAM, question, {
+async function forecastInChildProcess(question: ForecastInput, signal: AbortSignal): Promise<ForecastResult> {
+  const asked = await runInSubprocess<PowerPlan>(PROGRAM, question, {
     timeoutMs: MAX_FORECAST_MS,
     heapMib: MAX_HEAP_MIB,
     signal,

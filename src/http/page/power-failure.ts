@@ -1,11 +1,11 @@
 import type { Sections, Sentence } from '../../api/page.ts'
-import { stageSentence, stageWork } from '../../api/words/ups-plan.ts'
+import { describeStageShutdowns, stageSentence } from '../../api/words/ups-plan.ts'
 import { anyOnBattery, liveOutage } from '../../core/queries/supply.ts'
 import type { PowerOutage } from '../../core/state/features/ups.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import { stagesAhead } from '../../core/ups/timing/due.ts'
-import { maybe, pastOf } from '../views/moments.ts'
+import { mapDefined, pastOf } from '../views/moments.ts'
 import { upsOf } from '../views/ups.ts'
 import { momentOf } from './rows.ts'
 
@@ -17,7 +17,7 @@ export function upsSection(state: State, now: At): Sections['ups'] {
   const units = upsOf(state, now).units.map((unit) => ({
     ...unit,
     tone: SUPPLY_TONES[unit.supply === 'mains' && !unit.heard ? 'unknown' : unit.supply],
-    since: maybe(unit.since, (since) => momentOf(since, now)),
+    since: mapDefined(unit.since, (since) => momentOf(since, now)),
   }))
   return { units, plan: ups.stages.map(stageSentence) }
 }
@@ -27,11 +27,13 @@ export function powerFailureOf(state: State, now: At): Sections['powerFailure'] 
   if (outage === undefined) return null
   const since = momentOf(pastOf(outage.startedAt, now), now)
   const dry = outage.dryRun ? ' Dry-run: nothing is done.' : ''
-  const latest = maybe(outage.story.at(-1), ({ sentence }) => ({ sentence }))
+  const latest = mapDefined(outage.story.at(-1), ({ sentence }) => ({ sentence }))
   if (outage.phase === 'returning') return { tone: 'warning', sentence: `Mains is back.${dry}`, since, next: latest }
   const running = outage.stages.findLast(({ begunAt, finishedAt }) => begunAt !== undefined && finishedAt === undefined)
   const stage =
-    running === undefined || outage.dryRun ? '' : ` Stage “${running.name}” is in progress: ${stageWork(running.plan)}.`
+    running === undefined || outage.dryRun
+      ? ''
+      : ` Stage “${running.name}” is in progress: ${describeStageShutdowns(running.plan)}.`
   // The plan can also run on mains: after a forced shutdown, or if a stage was committed before mains came back.
   const what = anyOnBattery(state, now) ? 'Power failure: on battery.' : 'The plan for power failures is running.'
   return { tone: 'critical', sentence: `${what}${stage}${dry}`, since, next: nextStage(state, outage, now) ?? latest }
@@ -43,7 +45,7 @@ function nextStage(state: State, outage: PowerOutage, now: At): Sentence | undef
   if (next === undefined) return undefined
   const { stage, inMs } = next
   const postponed = stage.postponedToMs === undefined ? '' : ' (postponed)'
-  const sentence = `The next stage ${outage.dryRun ? 'would be' : 'is'} “${stage.name}”${postponed}: ${stageWork(stage.plan)}.`
+  const sentence = `The next stage ${outage.dryRun ? 'would be' : 'is'} “${stage.name}”${postponed}: ${describeStageShutdowns(stage.plan)}.`
   // An overdue stage has no countdown, because it waits for the previous stage to finish.
   return { sentence, due: inMs > 0 && Number.isFinite(inMs) ? Math.round(now.wallMs + inMs) : undefined }
 }

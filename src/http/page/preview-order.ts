@@ -1,11 +1,11 @@
 import type { Preview } from '../../api/page.ts'
-import { fedLines, switchedLines, switchSentence } from '../../api/words/actions.ts'
+import { describePoweredHost, describeSwitchedOutlets, switchSentence } from '../../api/words/actions.ts'
 import { requestLines } from '../../api/words/power.ts'
 import type { GuardCode, Hold } from '../../core/codes.ts'
 import { refusalsFor } from '../../core/guards/evaluate.ts'
 import { notStoppedByPause } from '../../core/orders/postpone-order.ts'
-import { takeOrder } from '../../core/orders/take-order.ts'
-import { spell } from '../../core/phrase.ts'
+import { handleOrder } from '../../core/orders/take-order.ts'
+import { durationText } from '../../core/phrase.ts'
 import { hostOf as policyOf } from '../../core/power/arbiter.ts'
 import { hostsOn } from '../../core/power/outlets.ts'
 import { unresponsiveIn } from '../../core/recovery/explain.ts'
@@ -16,16 +16,16 @@ import type { HostPolicy } from '../../core/state/policy.ts'
 import type { Order, State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { named } from '../views/cluster.ts'
-import { hostOf, type Look, lookAt } from '../views/hosts.ts'
-import { maybe } from '../views/moments.ts'
+import { abbreviateNames } from '../views/cluster.ts'
+import { createViewContext, hostOf, type ViewContext } from '../views/hosts.ts'
+import { mapDefined } from '../views/moments.ts'
 import { requestOf } from '../views/power.ts'
 
 /**
  * A preview without its request. `facts` is hashed into the basis, so it must not contain ages or readings, which
  * change constantly.
  */
-export type Foreseen = Pick<Preview, 'will' | 'refused' | 'typeToConfirm'> & {
+export type PreviewDetails = Pick<Preview, 'will' | 'refused' | 'typeToConfirm'> & {
   readonly against?: readonly string[]
   readonly facts?: unknown
 }
@@ -36,31 +36,31 @@ type Switch = Extract<Order, { order: 'switch' }>
  * Previews an order by running it through the core on a draft that is then discarded, so the preview matches the real
  * decision.
  */
-export function foreseeOrder(daemon: Daemon, order: Order): Foreseen {
+export function previewOrder(daemon: Daemon, order: Order): PreviewDetails {
   const sentence = daemon.pair?.refusal()
   if (sentence !== undefined) return { will: [], refused: { code: 'not-leader', sentence } }
-  const look = lookAt(daemon)
+  const look = createViewContext(daemon)
   const draft = new Draft(look.state, look.now)
-  takeOrder(draft, order)
+  handleOrder(draft, order)
   const answer = draft.effects.find((effect) => effect.kind === 'answer')
   if (answer === undefined) throw new TypeError('every order is answered')
   const refused = answer.ok ? undefined : { code: answer.code, sentence: answer.sentence }
-  if (order.order === 'switch') return { ...foreseeSwitch(order, look, refused?.sentence ?? ''), refused }
+  if (order.order === 'switch') return { ...previewSwitch(order, look, refused?.sentence ?? ''), refused }
   if (refused !== undefined) return { will: [], refused }
   if (draft.changes.length === 0) return { will: [answer.sentence], facts: 'nothing' }
-  const freed = freedBy(look.state, draft.state, look.now)
+  const freed = hostsLosingLastGuard(look.state, draft.state, look.now)
   const ended = Object.values(look.state.claims).filter(({ id }) => draft.state.claims[id] === undefined)
   return {
     will: [
-      willOf(order) ?? answer.sentence,
+      describeEffect(order) ?? answer.sentence,
       ...requestLines(ended.map((each) => requestOf(each, look.now))).map((line) => `This ends: ${line}`),
     ],
     against: [
-      ...lifted(order, look.state),
+      ...liftedSafeguards(order, look.state),
       ...(order.order === 'pause' ? notStoppedByPause(look.state) : []),
       ...(freed.length === 0
         ? []
-        : [`This removes the last guard for ${named(freed)}, so a power cycle will start immediately.`]),
+        : [`This removes the last guard for ${abbreviateNames(freed)}, so a power cycle will start immediately.`]),
     ],
     typeToConfirm: freed[0],
     facts: [freed, ended.map(({ id }) => id)],
@@ -71,17 +71,17 @@ export function foreseeOrder(daemon: Daemon, order: Order): Foreseen {
  * Describes an order in the future tense. The core's response is in the past tense, which would be misleading before
  * the user confirms.
  */
-function willOf(order: Exclude<Order, Switch>): string | undefined {
+function describeEffect(order: Exclude<Order, Switch>): string | undefined {
   const whom = (target: string) => (target === '*' ? 'all hosts' : target)
   switch (order.order) {
     case 'pause': {
-      const long = order.forMs === undefined ? 'until resumed' : `for ${spell(order.forMs)}`
+      const long = order.forMs === undefined ? 'until resumed' : `for ${durationText(order.forMs)}`
       return `Recovery of ${whom(order.target)} will be paused ${long}. A power cycle already in progress will finish.`
     }
     case 'resume':
       return `Recovery of ${whom(order.target)} will be resumed.`
     case 'maintenance':
-      return `${order.host} will be in maintenance for ${spell(order.forMs)}. It will still be monitored, but not power-cycled.`
+      return `${order.host} will be in maintenance for ${durationText(order.forMs)}. It will still be monitored, but not power-cycled.`
     case 'maintenance-end':
       return `The maintenance of ${order.host} will end.`
     case 'clear-lockout':
@@ -93,15 +93,15 @@ function willOf(order: Exclude<Order, Switch>): string | undefined {
 }
 
 /** Returns the reasons for the safety measure that the order would lift. */
-function lifted(order: Order, state: State): string[] {
+function liftedSafeguards(order: Order, state: State): string[] {
   if (order.order === 'resume' && order.target === '*')
-    return maybe(state.meta.meta?.forcedDryRun, (why) => [why]) ?? []
+    return mapDefined(state.meta.meta?.forcedDryRun, (why) => [why]) ?? []
   const record = order.order === 'clear-lockout' ? state.hosts[order.host] : undefined
   return [record?.lockout, record?.mappingSuspect].flatMap((each) => each?.sentence ?? [])
 }
 
 /** Returns the failed hosts whose last guard the order removes. For them, the order leads directly to a power cycle. */
-function freedBy(before: State, after: State, now: At): string[] {
+function hostsLosingLastGuard(before: State, after: State, now: At): string[] {
   const isHeld = (state: State, host: HostPolicy) =>
     refusalsFor(state, host, 'recovery', now, undefined, unresponsiveIn(state)).length > 0
   const isLost = ({ name }: HostPolicy) => ['down', 'wedged'].includes(before.hostsNow[name]?.verdict ?? '')
@@ -116,7 +116,7 @@ function freedBy(before: State, after: State, now: At): string[] {
  */
 const ONLY_AUTOMATIC: ReadonlySet<GuardCode> = new Set(['dry-run', 'startup-grace', 'protected-outlet'])
 
-function foreseeSwitch(order: Switch, look: Look, refusal: string): Foreseen {
+function previewSwitch(order: Switch, look: ViewContext, refusal: string): PreviewDetails {
   const { state, now } = look
   const own = policyOf(state, order.target)
   const keys = own === undefined ? [order.target] : (own.levels[0] ?? []).map(outletKey)
@@ -131,8 +131,8 @@ function foreseeSwitch(order: Switch, look: Look, refusal: string): Foreseen {
   const whole = own ?? fed.find(({ levels }) => levels[0]?.map(outletKey).join() === order.target)
   const holdMs = order.holdMs ?? whole?.offHoldMs ?? state.policy.offHoldMs
   const will = [
-    ...switchedLines(outlets, undefined, wanted),
-    ...hosts.flatMap((host) => fedLines(host, wanted)),
+    ...describeSwitchedOutlets(outlets, undefined, wanted),
+    ...hosts.flatMap((host) => describePoweredHost(host, wanted)),
     switchSentence(wanted, { untilMs: order.untilMs, holdMs }, 'it is turned on by hand'),
   ]
   const subject = [keys, holdMs, fed.map(({ name, mappingHash }) => [name, mappingHash])]

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
-import { incident, troubled } from '../../../test/faces/alert-situation.ts'
+import { alertingWithProblems, incident } from '../../../test/faces/alert-situation.ts'
 import { HOUR, NOON } from '../../../test/faces/clock.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
-import { calm, cycling, hostNow, POLICY } from '../../../test/faces/situation.ts'
+import { healthySiteState, hostNow, POLICY, powerCyclingState } from '../../../test/faces/situation.ts'
 import { onBattery } from '../../../test/faces/ups-situation.ts'
 import { night } from '../../../test/sim/power/story.ts'
 import type { Action } from '../../api/page.ts'
 import type { Route } from '../../api/route.ts'
 import { ROUTES, type RouteName } from '../../api/routes.ts'
-import { takeOrder } from '../../core/orders/take-order.ts'
+import { handleOrder } from '../../core/orders/take-order.ts'
 import { Draft } from '../../core/state/draft.ts'
 import type { Order, State } from '../../core/state/types.ts'
 import { later } from '../../core/time.ts'
@@ -19,7 +19,7 @@ import { runnerOn } from '../../engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../../engine/testing/service-journal.ts'
 import { previewOf } from './preview.ts'
 
-async function preview(action: Action, current = calm(), over: Partial<FakeDaemon> = {}) {
+async function preview(action: Action, current = healthySiteState(), over: Partial<FakeDaemon> = {}) {
   const before = structuredClone(current)
   const daemon = Object.assign(new FakeDaemon(current), over)
   const found = await previewOf(daemon, action)
@@ -30,12 +30,12 @@ async function preview(action: Action, current = calm(), over: Partial<FakeDaemo
 
 function ordered(state: State, order: Order): State {
   const draft = new Draft(state, NOON)
-  takeOrder(draft, order)
+  handleOrder(draft, order)
   return draft.state
 }
 
 const cycle = (target: string) => ({ order: 'switch', goal: 'cycle', target, reason: 'test' }) as const
-const dead = () => calm({ hostsNow: { ...calm().hostsNow, pve2: hostNow('pve2', 'down', 8) } })
+const dead = () => healthySiteState({ hostsNow: { ...healthySiteState().hostsNow, pve2: hostNow('pve2', 'down', 8) } })
 
 test.each(['pve2', 'strip/1'])(
   'the preview for a cycle of %s names what loses power, quotes the guards and requires typing the name',
@@ -54,7 +54,7 @@ test('in dry-run the preview warns that an order really cuts power', async () =>
 })
 
 test.each<[string, Action, State?]>([
-  ['cycle-in-flight', cycle('pve2'), cycling()],
+  ['cycle-in-flight', cycle('pve2'), powerCyclingState()],
   ['protected-outlet', cycle('strip/4')],
   ['unmapped', cycle('nas')],
   ['unknown-host', { order: 'clear-lockout', host: 'gone' }],
@@ -72,11 +72,20 @@ test('a resume requires typing the name only if it would start a power cycle', a
     typeToConfirm: 'pve2',
     against: [expect.stringContaining('a power cycle will start')],
   })
-  expect(await preview(resume, ordered(calm(), pause))).toMatchObject({ typeToConfirm: undefined, against: [] })
+  expect(await preview(resume, ordered(healthySiteState(), pause))).toMatchObject({
+    typeToConfirm: undefined,
+    against: [],
+  })
 })
 
 test('the preview for turning on a host that another user turned off says who did and why', async () => {
-  const off = ordered(calm(), { ...cycle('pve2'), goal: 'off', untilMs: 'release', protected: false, by: 'cli:root' })
+  const off = ordered(healthySiteState(), {
+    ...cycle('pve2'),
+    goal: 'off',
+    untilMs: 'release',
+    protected: false,
+    by: 'cli:root',
+  })
   expect(await preview({ ...cycle('strip/1'), goal: 'on' }, off)).toMatchObject({
     against: ['pve2: off until further notice (requested by cli:root: test)'],
   })
@@ -87,9 +96,9 @@ test('the basis of a preview is stable over time, but changes if a reload moves 
   const hosts = POLICY.hosts.map((host) =>
     host.name === 'pve2' ? { ...host, levels: [[{ device: 'strip', outlet: '3' }]] } : host,
   )
-  expect(await basis(calm(), later(NOON, 5_000))).toBe(await basis(calm()))
-  expect(await basis(calm({ policy: { ...POLICY, hosts } }))).not.toBe(await basis(calm()))
-  expect(await basis(dead())).not.toBe(await basis(calm()))
+  expect(await basis(healthySiteState(), later(NOON, 5_000))).toBe(await basis(healthySiteState()))
+  expect(await basis(healthySiteState({ policy: { ...POLICY, hosts } }))).not.toBe(await basis(healthySiteState()))
+  expect(await basis(dead())).not.toBe(await basis(healthySiteState()))
 })
 
 function everything() {
@@ -108,9 +117,9 @@ function everything() {
     late() {},
   })
   const silenced = [{ id: 3, matchers: ['a=b'], startsMs: 0, endsMs: NOON.wallMs + HOUR, by: 'cli:root', comment: '' }]
-  return { watchdogs, alerting: Object.assign(troubled(), { incidents: [incident(3)], silenced }) }
+  return { watchdogs, alerting: Object.assign(alertingWithProblems(), { incidents: [incident(3)], silenced }) }
 }
-const ups = onBattery(calm()).policy.ups?.units[0]?.name ?? ''
+const ups = onBattery(healthySiteState()).policy.ups?.units[0]?.name ?? ''
 
 test.each<[RouteName, Action, string]>([
   ['orders', { order: 'maintenance', host: 'pve1', forMs: HOUR, reason: 'fan' }, 'in maintenance for 1 h'],
@@ -124,7 +133,7 @@ test.each<[RouteName, Action, string]>([
   ['upsForce', { order: 'force-shutdown', ups }, 'even on mains'],
 ])('the preview for %s changes nothing, and returns a request that the route accepts', async (name, action, words) => {
   const parts = everything()
-  const { will, refused, call } = await preview(action, onBattery(calm()), parts)
+  const { will, refused, call } = await preview(action, onBattery(healthySiteState()), parts)
   const { path, body }: Route = ROUTES[name]
   expect(will.join(' ')).toContain(words)
   expect([refused, parts.watchdogs.rows()]).toEqual([undefined, []])
@@ -135,7 +144,7 @@ test.each<[RouteName, Action, string]>([
 
 test('the preview for disarming shows the same refusal as the real request', async () => {
   const parts = everything()
-  const { refused } = await preview({ order: 'disarm', node: 'pve1' }, calm(), parts)
+  const { refused } = await preview({ order: 'disarm', node: 'pve1' }, healthySiteState(), parts)
   expect(await parts.watchdogs.disarm({ node: 'pve1', by: 'a', mode: 'freeze', acceptsQuorumLoss: false })).toEqual({
     ok: false,
     ...refused,

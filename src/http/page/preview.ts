@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
-import { acknowledgement, legsRequest, MAX_ALERTS, silenceEnd, silenceRequest } from '../../api/alerts.ts'
+import { acknowledgement, channelTestRequest, endSilenceRequest, MAX_ALERTS, silenceRequest } from '../../api/alerts.ts'
 import { armRequest, disarmRequest } from '../../api/audit.ts'
 import type { Preview } from '../../api/page.ts'
 import { order } from '../../api/power.ts'
@@ -11,16 +11,16 @@ import { line } from '../../api/values.ts'
 import { disarmWarning, forcedShutdownWarning } from '../../api/words/actions.ts'
 import { summaryOf } from '../../core/alerts/incidents/incident.ts'
 import { matchedLabels, matchesAll, parseMatcher } from '../../core/alerts/routing/matchers.ts'
-import { clause, count, list, spell } from '../../core/phrase.ts'
+import { asClause, count, durationText, list } from '../../core/phrase.ts'
 import { modeOf } from '../../core/state/initial.ts'
 import { planRisks } from '../../core/ups/risks.ts'
 import { configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { DisarmRequest, NodeName } from '../../ports/node-watchdog.ts'
 import { type Parsed, parse } from '../answers.ts'
-import { named } from '../views/cluster.ts'
-import { type Foreseen, foreseeOrder } from './preview-order.ts'
-import { foreseeUpdate } from './updates.ts'
+import { abbreviateNames } from '../views/cluster.ts'
+import { type PreviewDetails, previewOrder } from './preview-order.ts'
+import { previewUpdate } from './updates.ts'
 
 const id = z.int().min(1)
 const node = line(255)
@@ -39,20 +39,20 @@ const action = z.discriminatedUnion('order', [
   UPDATE_REQUESTS.abort.extend({ order: z.literal('abort-update') }),
   acknowledgement.extend({ order: z.literal('acknowledge'), id }),
   silenceRequest.extend({ order: z.literal('silence') }),
-  silenceEnd.extend({ order: z.literal('end-silence'), id }),
-  legsRequest.extend({ order: z.literal('drill'), by }),
+  endSilenceRequest.extend({ order: z.literal('end-silence'), id }),
+  channelTestRequest.extend({ order: z.literal('drill'), by }),
   disarmRequest.extend({ order: z.literal('disarm'), node }),
   armRequest.extend({ order: z.literal('arm'), node }),
   z.strictObject({ order: z.literal('rehearse'), by }),
   upsForceRequest.extend({ order: z.literal('force-shutdown'), by }),
 ])
-type Asked = z.output<typeof action>
+type ParsedAction = z.output<typeof action>
 
 /** Returns the effects and warnings of an `Action`, or a validation error. It changes nothing. */
 export async function previewOf(daemon: Daemon, given: object): Promise<Parsed<Preview>> {
   const asked = parse(action, { ...given, by: 'preview' })
   if (!asked.ok) return asked
-  const [route, { facts, against = [], ...foreseen }] = await foresee(daemon, asked.value)
+  const [route, { facts, against = [], ...foreseen }] = await previewAction(daemon, asked.value)
   const basis = createHash('sha256')
     .update(JSON.stringify([facts, foreseen.refused?.code]))
     .digest('base64url')
@@ -65,7 +65,7 @@ function callOf(route: RouteName, asked: Readonly<Record<string, unknown>>): Pre
   return { path, body: Object.fromEntries(Object.entries(asked).filter(([name]) => !elsewhere.includes(name))) }
 }
 
-async function foresee(daemon: Daemon, asked: Asked): Promise<[RouteName, Foreseen]> {
+async function previewAction(daemon: Daemon, asked: ParsedAction): Promise<[RouteName, PreviewDetails]> {
   switch (asked.order) {
     case 'acknowledge':
       return ['acknowledge', acknowledge(daemon, asked.id)]
@@ -80,32 +80,32 @@ async function foresee(daemon: Daemon, asked: Asked): Promise<[RouteName, Forese
     case 'arm':
       return ['armNodeWatchdog', arm(daemon, asked)]
     case 'plan-update':
-      return ['planUpdate', foreseeUpdate(daemon, asked)]
+      return ['planUpdate', previewUpdate(daemon, asked)]
     case 'run-update':
-      return ['runUpdate', foreseeUpdate(daemon, asked)]
+      return ['runUpdate', previewUpdate(daemon, asked)]
     case 'pause-update':
-      return ['pauseUpdate', foreseeUpdate(daemon, asked)]
+      return ['pauseUpdate', previewUpdate(daemon, asked)]
     case 'resume-update':
-      return ['resumeUpdate', foreseeUpdate(daemon, asked)]
+      return ['resumeUpdate', previewUpdate(daemon, asked)]
     case 'abort-update':
-      return ['abortUpdate', foreseeUpdate(daemon, asked)]
+      return ['abortUpdate', previewUpdate(daemon, asked)]
     case 'rehearse':
       return ['rehearseUps', rehearse(daemon)]
     case 'force-shutdown':
       return ['upsForce', forceShutdown(daemon, asked.ups)]
     default:
-      return ['orders', foreseeOrder(daemon, asked)]
+      return ['orders', previewOrder(daemon, asked)]
   }
 }
 
-function refuse(code: string, sentence: string): Foreseen {
+function refuse(code: string, sentence: string): PreviewDetails {
   return { will: [], refused: { code, sentence } }
 }
 
-function acknowledge({ alerting }: Daemon, alert: number): Foreseen {
+function acknowledge({ alerting }: Daemon, alert: number): PreviewDetails {
   const incident = alerting?.show(alert)?.incident
   if (incident === undefined) return refuse('unknown-alert', `There is no alert ${alert}.`)
-  const what = clause(summaryOf(incident))
+  const what = asClause(summaryOf(incident))
   if (incident.status !== 'firing') return refuse('not-firing', `The alert is not firing: ${what}.`)
   if (incident.acknowledged !== undefined) {
     return refuse('already-acknowledged', `${incident.acknowledged.by} has already acknowledged it: ${what}.`)
@@ -113,7 +113,7 @@ function acknowledge({ alerting }: Daemon, alert: number): Foreseen {
   return { will: [`Reminders and escalation will stop for: ${what}.`, 'It keeps firing until it is resolved.'] }
 }
 
-function silence({ alerting }: Daemon, texts: readonly string[], forMs: number): Foreseen {
+function silence({ alerting }: Daemon, texts: readonly string[], forMs: number): PreviewDetails {
   const parsed = texts.map(parseMatcher)
   const wrong = parsed.find((each) => !each.ok)
   if (wrong !== undefined) return refuse('invalid-matcher', wrong.sentence)
@@ -121,10 +121,10 @@ function silence({ alerting }: Daemon, texts: readonly string[], forMs: number):
   const firing = alerting?.list({ status: 'firing', limit: MAX_ALERTS }) ?? []
   const muted = firing.filter((incident) => matchesAll(matchers, matchedLabels(incident)))
   const atLeast = firing.length === MAX_ALERTS ? 'at least ' : ''
-  const which = muted.length === 0 ? '' : `: ${named(muted.map((incident) => clause(summaryOf(incident))))}`
+  const which = muted.length === 0 ? '' : `: ${abbreviateNames(muted.map((incident) => asClause(summaryOf(incident))))}`
   return {
     will: [
-      `For ${spell(forMs)}, nobody will be notified of alerts that match ${texts.join(' and ')}.`,
+      `For ${durationText(forMs)}, nobody will be notified of alerts that match ${texts.join(' and ')}.`,
       `That mutes ${atLeast}${count(muted.length, 'firing alert')}${which}.`,
       'A silence does not hold back a power cycle.',
     ],
@@ -132,14 +132,14 @@ function silence({ alerting }: Daemon, texts: readonly string[], forMs: number):
   }
 }
 
-function endSilence({ alerting }: Daemon, number: number): Foreseen {
+function endSilence({ alerting }: Daemon, number: number): PreviewDetails {
   const found = alerting?.silences().find((each) => each.id === number)
   if (found === undefined) return refuse('unknown-silence', `There is no silence ${number}, or it has expired.`)
   const which = `The silence of ${found.matchers.join(' and ')} by ${found.by}`
   return { will: [`${which} will end: muted alerts that are still firing will be sent.`] }
 }
 
-function drill({ alerting }: Daemon, only: string | undefined): Foreseen {
+function drill({ alerting }: Daemon, only: string | undefined): PreviewDetails {
   const all = alerting === undefined ? [] : configuredChannels(alerting.status()).map(({ channel }) => channel)
   if (all.length === 0) return refuse('no-channel', 'No channel is configured.')
   if (only !== undefined && !all.includes(only)) {
@@ -153,14 +153,14 @@ function drill({ alerting }: Daemon, only: string | undefined): Foreseen {
   }
 }
 
-async function disarm(daemon: Daemon, request: DisarmRequest): Promise<Foreseen> {
+async function disarm(daemon: Daemon, request: DisarmRequest): Promise<PreviewDetails> {
   const watchdogs = daemon.nodeWatchdogs?.()
   if (watchdogs === undefined) return refuse('no-such-node', 'No Proxmox cluster is configured.')
   const { forMs } = request
   const why = await watchdogs.whyNotDisarm(request)
   return {
     will: [
-      `The watchdog of ${request.node} will be disarmed ${forMs === undefined ? 'permanently' : `for ${spell(forMs)}, and then armed again`}.`,
+      `The watchdog of ${request.node} will be disarmed ${forMs === undefined ? 'permanently' : `for ${durationText(forMs)}, and then armed again`}.`,
     ],
     against: [disarmWarning(request.node, forMs === undefined)],
     refused: why && { code: why.code, sentence: why.sentence },
@@ -168,7 +168,7 @@ async function disarm(daemon: Daemon, request: DisarmRequest): Promise<Foreseen>
   }
 }
 
-function arm(daemon: Daemon, name: NodeName): Foreseen {
+function arm(daemon: Daemon, name: NodeName): PreviewDetails {
   const work = daemon.nodeWatchdogs?.()?.work(name)
   if (work === undefined)
     return refuse('no-such-node', `The name ${name.node} does not match exactly one Proxmox node.`)
@@ -178,12 +178,12 @@ function arm(daemon: Daemon, name: NodeName): Foreseen {
       `The watchdog of ${name.node} will be armed again: with HA in use, the node resets itself if it loses quorum.`,
     ],
     against:
-      row?.goal === 'disarmed' ? [`It was disarmed by ${row.by}${row.reason ? `: ${clause(row.reason)}` : ''}.`] : [],
+      row?.goal === 'disarmed' ? [`It was disarmed by ${row.by}${row.reason ? `: ${asClause(row.reason)}` : ''}.`] : [],
     facts: row?.madeAt,
   }
 }
 
-function rehearse(daemon: Daemon): Foreseen {
+function rehearse(daemon: Daemon): PreviewDetails {
   if (daemon.state().policy.ups === undefined) return refuse('not-found', 'No UPS is configured.')
   return {
     will: [
@@ -192,14 +192,14 @@ function rehearse(daemon: Daemon): Foreseen {
   }
 }
 
-function forceShutdown(daemon: Daemon, unit: string): Foreseen {
+function forceShutdown(daemon: Daemon, unit: string): PreviewDetails {
   const state = daemon.state()
   const { ups } = state.policy
   if (ups?.units.some(({ name }) => name === unit) !== true) return refuse('not-found', `No UPS is called ${unit}.`)
   const hosts = ups.hosts.filter(({ units }) => units.includes(unit)).map(({ host }) => host)
   const mode = modeOf(state)
   return {
-    will: [forcedShutdownWarning(unit), ...(hosts.length === 0 ? [] : [`It powers ${named(hosts)}.`])],
+    will: [forcedShutdownWarning(unit), ...(hosts.length === 0 ? [] : [`It powers ${abbreviateNames(hosts)}.`])],
     against: [
       'It cannot be stopped once it has begun.',
       ...(mode === 'act'

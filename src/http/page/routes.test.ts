@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { type Serving, serving, until } from '../../../test/faces/serving.ts'
-import { PAGE_PATHS, type Update } from '../../api/page.ts'
+import { startTestServer, type TestServer, until } from '../../../test/faces/serving.ts'
+import { type OverviewUpdate, PAGE_PATHS } from '../../api/page.ts'
 import { addToken } from '../../app/access/manage.ts'
 import { MAX_PAGE_STREAMS } from './feed.ts'
 
-let served: Serving
+let served: TestServer
 beforeEach(async () => {
-  served = await serving()
+  served = await startTestServer()
 })
 afterEach(async () => {
   await served.close()
@@ -18,7 +18,7 @@ test('polling returns the full overview compressed, then only changes, and the f
   served.daemon.report('claim-made', 'A long sentence. '.repeat(300))
   const first = await ask(PAGE_PATHS.overview)
   expect(first.headers.get('content-encoding')).toBe('gzip')
-  const whole = (await first.json()) as Update
+  const whole = (await first.json()) as OverviewUpdate
   const after = async (version: string) => (await ask(`${PAGE_PATHS.overview}?after=${version}`)).json()
   expect(await after(whole.version)).toEqual({ version: whole.version, now: served.daemon.clock.wallMs })
   for (const strange of ['', 'other-1', `${whole.version}9`, `${whole.version}x`])

@@ -7,13 +7,13 @@ import { hostOf } from '../../core/power/arbiter.ts'
 import { elapsedMs } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { visitorOf } from '../access/visitor.ts'
-import { bodyOf, errorAnswer } from '../answers.ts'
+import { bodyOf, errorResponse } from '../answers.ts'
 import { streamEvents } from '../server-sent-events.ts'
 import { Feed, MAX_PAGE_STREAMS } from './feed.ts'
-import { overviews } from './overview.ts'
-import { forecasts } from './plan.ts'
+import { createOverviewBuilder } from './overview.ts'
+import { createForecaster } from './plan.ts'
 
-export type PageApiParts = {
+export type PageApiOptions = {
   readonly daemon: Daemon
   readonly onFault?: (error: unknown) => void
   /** Aborting this signal ends streams and forecasts. */
@@ -26,18 +26,18 @@ const COMPRESS_FROM_BYTES = 4_096
  * Adds the private routes of the page. The caller has already checked read access, and none of these routes changes
  * anything.
  */
-export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiParts): void {
-  const feed = new Feed({ overview: overviews(daemon), wallMs: () => daemon.now().wallMs, onFault })
-  const forecast = forecasts(daemon, closing)
+export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiOptions): void {
+  const feed = new Feed({ overview: createOverviewBuilder(daemon), wallMs: () => daemon.now().wallMs, onFault })
+  const forecast = createForecaster(daemon, closing)
   closing.addEventListener('abort', () => feed.hangUp(), { once: true })
 
   app.get(PAGE_PATHS.overview, async (context) => compressed(context, await feed.poll(context.req.query('after'))))
 
   app.get(PAGE_PATHS.stream, (context) => {
-    if (closing.aborted) return errorAnswer(context, 'unavailable', 'The watchdog is stopping.')
+    if (closing.aborted) return errorResponse(context, 'unavailable', 'The watchdog is stopping.')
     if (feed.isFull) {
       const sentence = `${MAX_PAGE_STREAMS} pages are streaming, which is the limit. Poll ${PAGE_PATHS.overview} instead.`
-      return errorAnswer(context, 'too-many-streams', sentence)
+      return errorResponse(context, 'too-many-streams', sentence)
     }
     const visitor = visitorOf(context)
     return streamEvents(context, (out) => feed.follow(out, context.req.query('after'), () => visitor.mayStillRead()))
@@ -46,25 +46,25 @@ export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiParts
   app.get(PAGE_PATHS.history, (context) => {
     const host = context.req.param('host')
     if (hostOf(daemon.state(), host) === undefined)
-      return errorAnswer(context, 'no-such-host', `There is no host ${host}.`)
+      return errorResponse(context, 'no-such-host', `There is no host ${host}.`)
     return compressed(context, historyOf(daemon, host))
   })
 
   app.get(PAGE_PATHS.plan, async (context) => {
-    if (daemon.state().policy.ups === undefined) return errorAnswer(context, 'not-found', 'No UPS is configured.')
+    if (daemon.state().policy.ups === undefined) return errorResponse(context, 'not-found', 'No UPS is configured.')
     const planned = await forecast()
-    return planned.ok ? compressed(context, planned.plan) : errorAnswer(context, 'unavailable', planned.sentence)
+    return planned.ok ? compressed(context, planned.plan) : errorResponse(context, 'unavailable', planned.sentence)
   })
 
   app.post(PAGE_PATHS.preview, async (context) => {
     // A preview needs the operator role, because it may query Proxmox or log in to a node.
     const { by, mayAct } = visitorOf(context)
     if (!mayAct)
-      return errorAnswer(context, by === undefined ? 'unauthorized' : 'forbidden', 'Log in as an operator to act.')
+      return errorResponse(context, by === undefined ? 'unauthorized' : 'forbidden', 'Log in as an operator to act.')
     const body = await bodyOf(context, z.looseObject({}))
     const { previewOf } = await import('./preview.ts')
     const preview = body.ok ? await previewOf(daemon, body.value) : body
-    return preview.ok ? context.json(preview.value) : errorAnswer(context, 'bad-request', preview.sentence)
+    return preview.ok ? context.json(preview.value) : errorResponse(context, 'bad-request', preview.sentence)
   })
 }
 

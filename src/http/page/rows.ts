@@ -1,7 +1,6 @@
 import type { Cluster, ClusterStorage } from '../../api/cluster.ts'
 import {
   type AlertRow,
-  ANSWER,
   BAR_ROUNDS,
   type ClusterRow,
   type DeviceRow,
@@ -10,23 +9,24 @@ import {
   type Moment,
   matchersOf,
   type OutletRow,
-  type Remark,
+  ROUND_SYMBOLS,
   type Sentence,
+  type StatusMessage,
   type Tone,
 } from '../../api/page.ts'
 import type { Outlet } from '../../api/power.ts'
 import type { Host, Status } from '../../api/status.ts'
 import type { Future, Past } from '../../api/values.ts'
 import {
-  cephWords,
+  describeCeph,
+  describeClusterState,
+  describeHa,
   guestsLine,
-  haWords,
-  isUnused,
+  isHaUnused,
   type Paint,
   qdeviceWords,
-  standingWords,
 } from '../../api/words/cluster.ts'
-import { share } from '../../api/words/format.ts'
+import { formatUsage } from '../../api/words/format.ts'
 import { deviceState, outletRemarks } from '../../api/words/power.ts'
 import { hostRemarks, rankOf } from '../../api/words/status.ts'
 import { ALERT_SEVERITIES, type Incident } from '../../core/alert-catalog/types.ts'
@@ -39,7 +39,7 @@ import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { clusterOf, FULL_RATIO, guestsBriefOf } from '../views/cluster.ts'
-import { maybe } from '../views/moments.ts'
+import { mapDefined } from '../views/moments.ts'
 
 const CLOCK_STEP_MS = 2_000
 
@@ -73,9 +73,11 @@ export function hostRows(daemon: Daemon, status: Status, models: readonly Cluste
       cluster: host.cluster,
       verdict: host.verdict,
       tone: toneOf(host),
-      since: maybe(host.since, (since) => momentOf(since, now)),
-      answers: (daemon.histories?.replies(host.name, BAR_ROUNDS) ?? []).map((replies) => ANSWER[replies]).join(''),
-      watts: maybe(hostOf(state, host.name), (policy) => hostWatts(state, policy)),
+      since: mapDefined(host.since, (since) => momentOf(since, now)),
+      answers: (daemon.histories?.replies(host.name, BAR_ROUNDS) ?? [])
+        .map((replies) => ROUND_SYMBOLS[replies])
+        .join(''),
+      watts: mapDefined(hostOf(state, host.name), (policy) => hostWatts(state, policy)),
       cycles: host.outage?.cycles ?? 0,
       maxCycles: host.maxCycles,
       watchedOnly: host.watchedOnly,
@@ -89,7 +91,7 @@ export function hostRows(daemon: Daemon, status: Status, models: readonly Cluste
 }
 
 export function nextOf({ next }: Host, now: At): Sentence | undefined {
-  return maybe(next, ({ sentence, due }) => ({ sentence, due: maybe(due, (at) => momentOf(at, now)) }))
+  return mapDefined(next, ({ sentence, due }) => ({ sentence, due: mapDefined(due, (at) => momentOf(at, now)) }))
 }
 
 function toneOf({ verdict, failures, lockout, mapping }: Host): Tone {
@@ -139,9 +141,9 @@ export function clusterRow(model: ClusterModel): ClusterRow {
     tone: troubles[0]?.tone ?? 'ok',
     quorum: quorumOf(cluster),
     qdevice: qdeviceOf(cluster),
-    ha: ha === undefined || isUnused(ha) ? undefined : toned((paint) => haWords(ha, false, paint)),
-    ceph: maybe(ceph, (health) => toned((paint) => cephWords(health, paint))),
-    guests: toned((paint) => guestsLine(cluster.guests, paint)).sentence,
+    ha: ha === undefined || isHaUnused(ha) ? undefined : renderWithTone((paint) => describeHa(ha, false, paint)),
+    ceph: mapDefined(ceph, (health) => renderWithTone((paint) => describeCeph(health, paint))),
+    guests: renderWithTone((paint) => guestsLine(cluster.guests, paint)).sentence,
     nodes: nodes.map((node) => ({ name: node.name, online: trusted ? node.online : null })),
     storages: storagesOf(cluster.storages),
     troubles,
@@ -149,7 +151,7 @@ export function clusterRow(model: ClusterModel): ClusterRow {
 }
 
 /** Renders a command-line sentence as plain text, with the tone of the most severe colour in it. */
-function toned(words: (paint: Paint) => string): Remark {
+function renderWithTone(words: (paint: Paint) => string): StatusMessage {
   const colours = new Set<string>()
   const sentence = words((colour, text) => {
     colours.add(colour)
@@ -158,16 +160,16 @@ function toned(words: (paint: Paint) => string): Remark {
   return { tone: colours.has('red') ? 'critical' : colours.has('yellow') ? 'warning' : 'ok', sentence }
 }
 
-function quorumOf(cluster: Cluster): Remark {
+function quorumOf(cluster: Cluster): StatusMessage {
   if (cluster.nodes.length === 0) return { tone: 'unknown', sentence: 'has not responded yet' }
   // A single node can never survive a failure, so showing the margin would leave it red permanently.
   if (cluster.nodes.length === 1 && cluster.trusted) return { tone: 'ok', sentence: 'is a single node' }
-  return toned((paint) => standingWords(cluster, paint))
+  return renderWithTone((paint) => describeClusterState(cluster, paint))
 }
 
-function qdeviceOf({ quorum }: Cluster): Remark | undefined {
+function qdeviceOf({ quorum }: Cluster): StatusMessage | undefined {
   if (quorum === undefined || quorum.qdevice === 'none') return undefined
-  return toned((paint) => (quorum.qdevice === 'connected' ? quorum.qdevice : qdeviceWords(quorum, paint)))
+  return renderWithTone((paint) => (quorum.qdevice === 'connected' ? quorum.qdevice : qdeviceWords(quorum, paint)))
 }
 
 function storagesOf(all: readonly ClusterStorage[]): ClusterRow['storages'] {
@@ -177,7 +179,7 @@ function storagesOf(all: readonly ClusterStorage[]): ClusterRow['storages'] {
     const known = those.find(({ active, totalBytes }) => active === true && totalBytes > 0)
     if (known === undefined) return { name, tone: 'unknown', sentence: 'unknown' }
     const ratio = known.usedBytes / known.totalBytes
-    const sentence = share(known.usedBytes, known.totalBytes)
+    const sentence = formatUsage(known.usedBytes, known.totalBytes)
     return { name, tone: ratio > FULL_RATIO ? 'warning' : 'ok', sentence, usedRatio: Math.floor(ratio * 100) / 100 }
   })
   return rows.sort(byTone)

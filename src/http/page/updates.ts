@@ -4,7 +4,7 @@ import {
   abortSentence,
   hostDetails,
   hostState,
-  isAtWork,
+  isBeingUpdated,
   isDone,
   leftoverLines,
   NOT_CONFIGURED,
@@ -16,10 +16,10 @@ import { holdsOn } from '../../core/actions/holds.ts'
 import { summaryOf } from '../../core/patching/run.ts'
 import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { named } from '../views/cluster.ts'
+import { abbreviateNames } from '../views/cluster.ts'
 import { pastOf } from '../views/moments.ts'
 import { updatesOf } from '../views/updates.ts'
-import type { Foreseen } from './preview-order.ts'
+import type { PreviewDetails } from './preview-order.ts'
 import { momentOf } from './rows.ts'
 
 export function updatesSection(daemon: Daemon, now: At): Sections['updates'] {
@@ -40,7 +40,7 @@ export function updatesSection(daemon: Daemon, now: At): Sections['updates'] {
       hosts: (isLive ? run.hosts : []).map((host) => ({
         name: host.host,
         ...hostState(host, run),
-        since: isAtWork(host, run) ? momentOf(host.since, now) : undefined,
+        since: isBeingUpdated(host, run) ? momentOf(host.since, now) : undefined,
         details: hostDetails(host),
       })),
     },
@@ -58,18 +58,18 @@ export function patchingSection(daemon: Daemon, now: At): Sections['patching'] {
   }
 }
 
-const refuse = (code: string, sentence: string): Foreseen => ({ will: [], refused: { code, sentence } })
+const refuse = (code: string, sentence: string): PreviewDetails => ({ will: [], refused: { code, sentence } })
 
 /**
  * Previews an update action from the state alone, because previews are frequent and must not run apt. The separate plan
  * action runs apt.
  */
-export function foreseeUpdate(daemon: Daemon, action: UpdateAction): Foreseen {
+export function previewUpdate(daemon: Daemon, action: UpdateAction): PreviewDetails {
   const { run: last } = updatesOf(daemon, daemon.now())
   const run = last?.ended === undefined ? last : undefined
   if (action.order === 'plan-update' || action.order === 'run-update') {
     return run === undefined
-      ? foreseeStart(daemon, action)
+      ? previewStart(daemon, action)
       : refuse('update-in-progress', 'An update is already in progress.')
   }
   if (run === undefined) return refuse('no-update', 'No update is in progress.')
@@ -99,20 +99,20 @@ export function foreseeUpdate(daemon: Daemon, action: UpdateAction): Foreseen {
   }
 }
 
-function foreseeStart(daemon: Daemon, action: UpdateAction & { order: 'plan-update' | 'run-update' }): Foreseen {
+function previewStart(daemon: Daemon, action: UpdateAction & { order: 'plan-update' | 'run-update' }): PreviewDetails {
   const state = daemon.state()
   const policy = state.policy.updates
   if (policy === undefined) return refuse('not-configured', NOT_CONFIGURED)
   const { only = policy.hosts, securityOnly = policy.securityOnly } = action
   if (action.order === 'plan-update') {
-    return { will: [`\`apt-get update\` and the checks will run on ${named(only)}. Nothing is installed.`] }
+    return { will: [`\`apt-get update\` and the checks will run on ${abbreviateNames(only)}. Nothing is installed.`] }
   }
   const [hold] = holdsOn(state, 'update-order', {}, daemon.now())
   if (hold !== undefined) return refuse(hold.code, hold.sentence)
   const waits = action.now !== true && (daemon.updates?.()?.windowOpensInMs() ?? 0) > 0
   return {
     will: [
-      startSentence(named(only)),
+      startSentence(abbreviateNames(only)),
       `It will install ${securityOnly ? 'security updates only' : 'all updates'}, starting ${waits ? 'when the next window opens' : 'now'}.`,
       'All hosts are checked before any is changed. Use Plan to see the results of those checks first.',
     ],

@@ -2,17 +2,17 @@ import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { cutOffViews, failure, healthyViews, nodeDownViews } from '../../../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
-import { type Serving, serving } from '../../../test/faces/serving.ts'
+import { startTestServer, type TestServer } from '../../../test/faces/serving.ts'
 import { missingPeers, peer } from '../../../test/peers/find-peer.ts'
 import type { ClusterViews, NodeView } from '../../core/cluster/types.ts'
 import { runChild } from '../../process/run-child.ts'
 
 const RECORDED = readFileSync(new URL('../../../test/fixtures/pve/exporter-metrics.txt', import.meta.url), 'utf8')
 
-let served: Serving
+let served: TestServer
 let cluster: FakeCluster
 beforeAll(async () => {
-  served = await serving()
+  served = await startTestServer()
 })
 afterAll(() => served.close())
 beforeEach(() => {

@@ -14,13 +14,13 @@ import { labelText, MetricText } from '../metric-text.ts'
 import { type Rows, rowsOf, writeResources } from './resources.ts'
 import type { NodePart, Scope } from './target.ts'
 
-export type Parts = { readonly cluster: boolean; readonly node: boolean }
+export type MetricGroups = { readonly cluster: boolean; readonly node: boolean }
 
 /**
  * Renders one scrape with the names and labels of prometheus-pve-exporter 3.10
  * (https://github.com/prometheus-pve/prometheus-pve-exporter), so that its dashboards and rules keep working.
  */
-export function renderPve(scope: Scope, parts: Parts): string {
+export function renderPve(scope: Scope, parts: MetricGroups): string {
   const text = new MetricText()
   const { resources, status } = scope
   if (parts.cluster) {
@@ -130,7 +130,7 @@ function writeNodes(nodes: readonly NodePart[], guestTypes: ReadonlyMap<number, 
   writeReplication([...jobs.values()], guestTypes, text)
 }
 
-const TIMES = [
+const REPLICATION_METRICS = [
   ['pve_replication_duration_seconds', 'durationS', 'How long the last replication took.'],
   ['pve_replication_last_sync_timestamp_seconds', 'lastSyncS', 'When the job last succeeded, or 0 if it never has.'],
   ['pve_replication_last_try_timestamp_seconds', 'lastTryS', 'When the job last ran.'],
@@ -143,7 +143,7 @@ function writeReplication(
   guestTypes: ReadonlyMap<number, string>,
   text: MetricText,
 ): void {
-  for (const [name, field, help] of TIMES) {
+  for (const [name, field, help] of REPLICATION_METRICS) {
     text.family(name, 'gauge', help)
     for (const job of jobs) text.sample(name, labelText({ id: job.id }), job[field])
   }

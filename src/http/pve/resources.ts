@@ -137,8 +137,8 @@ const LOCKS = [
   ...['backup', 'clone', 'create', 'migrate', 'rollback', 'snapshot', 'snapshot-delete', 'suspended', 'suspending'],
 ]
 
-const MAX_KEPT = 20_000
-const kept = new Map<string, string>()
+const MAX_CACHE_ENTRIES = 20_000
+const stateLineCache = new Map<string, string>()
 
 /**
  * Returns one line per state, with the value 1 for the current state. The lines are cached across scrapes, because they
@@ -146,12 +146,12 @@ const kept = new Map<string, string>()
  */
 function stateLines(name: string, labels: string, states: readonly string[], is: string | undefined): string {
   const key = `${name}${labels}${is ?? ''}`
-  const known = kept.get(key)
+  const known = stateLineCache.get(key)
   if (known !== undefined) return known
   const start = `${name}${labels.slice(0, -1)}`
   const made = states.map((state) => `${start},state="${state}"} ${state === is ? 1 : 0}\n`).join('')
   // The cache is simply cleared when it is full, which takes thousands of guests being added and removed.
-  if (kept.size >= MAX_KEPT) kept.clear()
-  kept.set(key, made)
+  if (stateLineCache.size >= MAX_CACHE_ENTRIES) stateLineCache.clear()
+  stateLineCache.set(key, made)
   return made
 }

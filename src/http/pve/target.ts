@@ -1,4 +1,4 @@
-import { type Believed, believeOf } from '../../core/cluster/believed.ts'
+import { readingOfNode, type TrustedReading } from '../../core/cluster/believed.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { combinedQdevice } from '../../core/cluster/qdevice.ts'
 import type {
@@ -14,7 +14,7 @@ import type {
 import type { Failure, Result } from '../../core/result.ts'
 import type { QDevice } from '../../core/state/features/update-observation.ts'
 import type { At } from '../../core/time.ts'
-import type { SeenCluster } from '../views/cluster-models.ts'
+import type { WatchedClusterModel } from '../views/cluster-models.ts'
 
 export type FoundScope = Result<{ scope: Scope }, Failure<{ status: 400 | 404 }>>
 
@@ -23,12 +23,12 @@ export type FoundScope = Result<{ scope: Scope }, Failure<{ status: 400 | 404 }>
  * API endpoint). A missing target selects the only cluster, and so does `localhost`, the default of
  * prometheus-pve-exporter.
  */
-export function scopeOf(seen: readonly SeenCluster[], target: string | undefined): FoundScope {
+export function scopeOf(seen: readonly WatchedClusterModel[], target: string | undefined): FoundScope {
   if (seen.length === 0) return { ok: false, status: 404, sentence: 'No Proxmox cluster is configured.' }
-  if (target === undefined || target === '' || target === 'localhost') return only(seen)
+  if (target === undefined || target === '' || target === 'localhost') return soleClusterScope(seen)
   for (const { watch, model } of seen) {
     if (model.cluster === target || model.ownName === target) {
-      return { ok: true, scope: clusterScope(sightOf({ watch, model })) }
+      return { ok: true, scope: clusterScope(snapshotOf({ watch, model })) }
     }
   }
   const bare = bareHost(target)
@@ -38,28 +38,28 @@ export function scopeOf(seen: readonly SeenCluster[], target: string | undefined
     const node = asked ?? model.nodes.find(({ name, ip }) => name === bare || ip === bare)
     if (node === undefined) continue
     const name = 'node' in node ? node.node : node.name
-    return { ok: true, scope: nodeScope(sightOf({ watch, model }), views.views[name]) }
+    return { ok: true, scope: nodeScope(snapshotOf({ watch, model }), views.views[name]) }
   }
-  return { ok: false, status: 404, sentence: `No cluster or node is called ${target}. ${known(seen)}` }
+  return { ok: false, status: 404, sentence: `No cluster or node is called ${target}. ${listKnownTargets(seen)}` }
 }
 
-function only(seen: readonly SeenCluster[]): FoundScope {
+function soleClusterScope(seen: readonly WatchedClusterModel[]): FoundScope {
   const [first, second] = seen
   if (first === undefined || second !== undefined) {
     return {
       ok: false,
       status: 400,
-      sentence: `Several clusters are configured: choose one with ?target=. ${known(seen)}`,
+      sentence: `Several clusters are configured: choose one with ?target=. ${listKnownTargets(seen)}`,
     }
   }
-  return { ok: true, scope: clusterScope(sightOf(first)) }
+  return { ok: true, scope: clusterScope(snapshotOf(first)) }
 }
 
-function sightOf({ watch, model }: SeenCluster): Sight {
+function snapshotOf({ watch, model }: WatchedClusterModel): ClusterSnapshot {
   return { views: watch.views(), model, pollMs: watch.pollMs }
 }
 
-function known(seen: readonly SeenCluster[]): string {
+function listKnownTargets(seen: readonly WatchedClusterModel[]): string {
   const names = seen.flatMap(({ model }) => [model.cluster, ...model.nodes.map(({ name }) => name)])
   return `Known targets: ${names.join(', ')}.`
 }
@@ -90,34 +90,43 @@ export type NodePart = {
   readonly replication?: readonly Replication[]
 }
 
-type Sight = { readonly views: ClusterViews; readonly model: ClusterModel; readonly pollMs?: number | undefined }
+type ClusterSnapshot = {
+  readonly views: ClusterViews
+  readonly model: ClusterModel
+  readonly pollMs?: number | undefined
+}
 
 /** Returns the scope of a whole cluster: the trusted view, plus the node-local data of every node. */
-function clusterScope(sight: Sight): Scope {
-  const views = Object.values(sight.views.views)
-  return { ...cluster(sight, views), nodes: views.map((view) => nodePart(sight, view)), views, now: sight.model.at }
+function clusterScope(snapshot: ClusterSnapshot): Scope {
+  const views = Object.values(snapshot.views.views)
+  return {
+    ...clusterWideData(snapshot, views),
+    nodes: views.map((view) => nodePart(snapshot, view)),
+    views,
+    now: snapshot.model.at,
+  }
 }
 
 /**
  * Returns the scope of one node from its own view. Other nodes' views fill in what is missing, so that scraping a dead
  * node reports it as down.
  */
-function nodeScope(sight: Sight, view: NodeView | undefined): Scope {
-  const all = Object.values(sight.views.views)
-  const others = cluster(sight, all)
-  if (view === undefined) return { ...others, nodes: [], views: [], now: sight.model.at }
-  const own = cluster(sight, [view])
-  return { ...others, ...own, nodes: [nodePart(sight, view)], views: [view], now: sight.model.at }
+function nodeScope(snapshot: ClusterSnapshot, view: NodeView | undefined): Scope {
+  const all = Object.values(snapshot.views.views)
+  const others = clusterWideData(snapshot, all)
+  if (view === undefined) return { ...others, nodes: [], views: [], now: snapshot.model.at }
+  const own = clusterWideData(snapshot, [view])
+  return { ...others, ...own, nodes: [nodePart(snapshot, view)], views: [view], now: snapshot.model.at }
 }
 
-function cluster(sight: Sight, views: readonly NodeView[]): Partial<Scope> {
-  const quorate = views.filter(({ node }) => sight.model.agreement.views[node]?.standing === 'fresh')
+function clusterWideData(snapshot: ClusterSnapshot, views: readonly NodeView[]): Partial<Scope> {
+  const quorate = views.filter(({ node }) => snapshot.model.agreement.views[node]?.standing === 'fresh')
   // A node without quorum still reliably reports that fact, and the state of its own guests.
-  const status = newest(sight, quorate, 'status') ?? newest(sight, views, 'status')
-  const resources = newest(sight, quorate, 'resources') ?? ownRows(sight, views)
-  const version = newest(sight, views, 'version')
-  const backups = newest(sight, quorate, 'backups')
-  const qdevice = qdeviceOf(sight, quorate)
+  const status = newest(snapshot, quorate, 'status') ?? newest(snapshot, views, 'status')
+  const resources = newest(snapshot, quorate, 'resources') ?? ownRows(snapshot, views)
+  const version = newest(snapshot, views, 'version')
+  const backups = newest(snapshot, quorate, 'backups')
+  const qdevice = qdeviceOf(snapshot, quorate)
   return {
     ...(status === undefined ? {} : { status }),
     ...(resources === undefined ? {} : { resources }),
@@ -129,16 +138,16 @@ function cluster(sight: Sight, views: readonly NodeView[]): Partial<Scope> {
 
 type Field = 'status' | 'resources' | 'version' | 'backups' | 'qdevice' | 'guests' | 'replication'
 
-function fresh<F extends Field>({ views, model, pollMs }: Sight, view: NodeView, field: F) {
+function freshSection<F extends Field>({ views, model, pollMs }: ClusterSnapshot, view: NodeView, field: F) {
   const asked = { views, agreement: model.agreement, now: model.at }
-  const read = believeOf(pollMs === undefined ? asked : { ...asked, pollMs }, view, field)
-  return read?.fresh === true ? (read as Believed<NonNullable<NodeView[F]>['value']>) : undefined
+  const read = readingOfNode(pollMs === undefined ? asked : { ...asked, pollMs }, view, field)
+  return read?.fresh === true ? (read as TrustedReading<NonNullable<NodeView[F]>['value']>) : undefined
 }
 
-function newest<F extends Field>(sight: Sight, views: readonly NodeView[], field: F) {
-  let best: Believed<NonNullable<NodeView[F]>['value']> | undefined
+function newest<F extends Field>(snapshot: ClusterSnapshot, views: readonly NodeView[], field: F) {
+  let best: TrustedReading<NonNullable<NodeView[F]>['value']> | undefined
   for (const view of views) {
-    const read = fresh(sight, view, field)
+    const read = freshSection(snapshot, view, field)
     if (read !== undefined && (best === undefined || read.ageMs < best.ageMs)) best = read
   }
   return best?.value
@@ -148,9 +157,9 @@ function newest<F extends Field>(sight: Sight, views: readonly NodeView[], field
  * Returns the QDevice status in these views. For a single node, the cluster's model shows whether it should have a
  * QDevice.
  */
-function qdeviceOf(sight: Sight, views: readonly NodeView[]): QDevice | undefined {
-  const read = views.flatMap((view) => fresh(sight, view, 'qdevice') ?? [])
-  const { qdevice } = sight.model
+function qdeviceOf(snapshot: ClusterSnapshot, views: readonly NodeView[]): QDevice | undefined {
+  const read = views.flatMap((view) => freshSection(snapshot, view, 'qdevice') ?? [])
+  const { qdevice } = snapshot.model
   const own = combinedQdevice(read)?.value
   return own?.state === 'none' && qdevice?.fresh === true ? combinedQdevice([...read, qdevice])?.value : own
 }
@@ -159,9 +168,9 @@ function qdeviceOf(sight: Sight, views: readonly NodeView[]): QDevice | undefine
  * Returns only each node's own resources. A node without quorum reports other nodes' guests as `running` long after
  * they stopped.
  */
-function ownRows(sight: Sight, views: readonly NodeView[]): Resources | undefined {
+function ownRows(snapshot: ClusterSnapshot, views: readonly NodeView[]): Resources | undefined {
   const read = views.flatMap((view) => {
-    const rows = fresh(sight, view, 'resources')?.value
+    const rows = freshSection(snapshot, view, 'resources')?.value
     if (rows === undefined) return []
     const own = <T extends { readonly node: string }>(all: readonly T[]) => all.filter(({ node }) => node === view.node)
     return [{ guests: own(rows.guests), nodes: own(rows.nodes), storages: own(rows.storages) }]
@@ -174,9 +183,9 @@ function ownRows(sight: Sight, views: readonly NodeView[]): Resources | undefine
   }
 }
 
-function nodePart(sight: Sight, view: NodeView): NodePart {
-  const guests = fresh(sight, view, 'guests')?.value
-  const replication = fresh(sight, view, 'replication')?.value
+function nodePart(snapshot: ClusterSnapshot, view: NodeView): NodePart {
+  const guests = freshSection(snapshot, view, 'guests')?.value
+  const replication = freshSection(snapshot, view, 'replication')?.value
   return {
     node: view.node,
     guests,

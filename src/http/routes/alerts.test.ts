@@ -1,18 +1,18 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { z } from 'zod'
-import { LEGS, troubled } from '../../../test/faces/alert-situation.ts'
+import { alertingWithProblems, LEGS } from '../../../test/faces/alert-situation.ts'
 import type { FakeAlerting } from '../../../test/faces/fake-alerting.ts'
-import { call, type Serving, serving } from '../../../test/faces/serving.ts'
+import { call, startTestServer, type TestServer } from '../../../test/faces/serving.ts'
 import {
   alert,
-  alertAnswer,
+  alertChangeResponse,
   alerting as alertingSchema,
   alertReport,
   alerts,
+  channelTestResponse,
   deliveries,
   drill,
-  legsAnswer,
-  silenceAnswer,
+  silenceResponse,
   silences,
 } from '../../api/alerts.ts'
 import { apiError } from '../../api/errors.ts'
@@ -20,11 +20,11 @@ import { withBothNames } from '../../api/former-names.ts'
 import { ROUTES } from '../../api/routes.ts'
 import { health } from '../../api/status.ts'
 
-let served: Serving
+let served: TestServer
 let alerting: FakeAlerting
 beforeEach(async () => {
-  served = await serving()
-  alerting = troubled()
+  served = await startTestServer()
+  alerting = alertingWithProblems()
   served.daemon.alerting = alerting
 })
 afterEach(async () => {
@@ -160,20 +160,20 @@ describe('changing something about alerts', () => {
   })
 
   it.each([
-    ['/api/v1/alerts/11/ack', { by, comment: 'mine' }, alertAnswer, ['acknowledge', 11, by, 'mine']],
-    ['/api/v1/alerts/11/ack', { by }, alertAnswer, ['acknowledge', 11, by, '']],
+    ['/api/v1/alerts/11/ack', { by, comment: 'mine' }, alertChangeResponse, ['acknowledge', 11, by, 'mine']],
+    ['/api/v1/alerts/11/ack', { by }, alertChangeResponse, ['acknowledge', 11, by, '']],
     [
       '/api/v1/silences',
       { by, matchers: ['host=nas'], forMs: 7_200_000 },
-      silenceAnswer,
+      silenceResponse,
       ['silence', { by, matchers: ['host=nas'], forMs: 7_200_000, comment: '' }],
     ],
-    ['/api/v1/silences/3/end', { by }, alertAnswer, ['endSilence', 3, by]],
-    ['/api/v1/deliveries/replay', { by }, alertAnswer, ['replay', {}, by]],
-    ['/api/v1/deliveries/replay', { by, ids: [19] }, alertAnswer, ['replay', { ids: [19] }, by]],
-    ['/api/v1/deliveries/replay', { by, channel: 'chat' }, alertAnswer, ['replay', { channel: 'chat' }, by]],
-    ['/api/v1/alerting/test', {}, legsAnswer, ['test', undefined]],
-    ['/api/v1/alerting/test', { channel: 'chat' }, legsAnswer, ['test', 'chat']],
+    ['/api/v1/silences/3/end', { by }, alertChangeResponse, ['endSilence', 3, by]],
+    ['/api/v1/deliveries/replay', { by }, alertChangeResponse, ['replay', {}, by]],
+    ['/api/v1/deliveries/replay', { by, ids: [19] }, alertChangeResponse, ['replay', { ids: [19] }, by]],
+    ['/api/v1/deliveries/replay', { by, channel: 'chat' }, alertChangeResponse, ['replay', { channel: 'chat' }, by]],
+    ['/api/v1/alerting/test', {}, channelTestResponse, ['test', undefined]],
+    ['/api/v1/alerting/test', { channel: 'chat' }, channelTestResponse, ['test', 'chat']],
     ['/api/v1/alerting/drill', { channel: 'phone' }, drill, ['drill', 'phone']],
   ] as const)('a POST to %s with %j is passed on to alerting', async (path, body, schema, asked) => {
     const answer = await post(path, body)
@@ -186,7 +186,7 @@ describe('changing something about alerts', () => {
     const { body } = await post('/api/v1/alerting/drill', {})
     expect(drill.parse(body)).toMatchObject({ ok: false, legs: LEGS })
     alerting.legs = LEGS.slice(0, 1)
-    expect(legsAnswer.parse((await post('/api/v1/alerting/test', {})).body).ok).toBe(true)
+    expect(channelTestResponse.parse((await post('/api/v1/alerting/test', {})).body).ok).toBe(true)
   })
 
   it('a test or drill of an unknown channel is refused', async () => {
@@ -196,7 +196,7 @@ describe('changing something about alerts', () => {
       expect(apiError.parse(unknown.body).error.sentence).toContain('phone, chat, console')
       alerting.known = {}
       expect(apiError.parse((await post(path, {})).body).error.sentence).toContain('No channel is configured')
-      alerting.known = troubled().known
+      alerting.known = alertingWithProblems().known
     }
     expect(alerting.asked).toEqual([])
   })

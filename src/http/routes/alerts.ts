@@ -3,35 +3,35 @@ import type { z } from 'zod'
 import {
   acknowledgement,
   alertsQuery,
+  channelTestRequest,
   deliveriesQuery,
-  legsRequest,
+  endSilenceRequest,
   replayRequest,
-  silenceEnd,
   silenceRequest,
 } from '../../api/alerts.ts'
 import { ROUTES } from '../../api/routes.ts'
 import { type AlertAnswer, type Alerting, configuredChannels } from '../../ports/alerting.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { bodyOf, errorAnswer, parse, routeAnswer } from '../answers.ts'
+import { bodyOf, errorResponse, parse, routeResponse } from '../answers.ts'
 import { alertingOf, alertOf, alertReportOf, deliveryOf, drillOf, legOf, silenceOf } from '../views/alerts.ts'
 
 /** Adds the read-only alert routes. Each of them returns an error if alerting is not running. */
-export function addAlertReading(app: Hono, daemon: Daemon): void {
+export function addAlertReadRoutes(app: Hono, daemon: Daemon): void {
   const get = (path: string, answer: (context: Context, alerting: Alerting) => Response) => {
     app.get(path, (context) => withAlerting(context, daemon, (alerting) => answer(context, alerting)))
   }
   get(ROUTES.alerts.path, (context, alerting) => {
     const query = parse(alertsQuery, context.req.query())
-    if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
+    if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
     const { status, before, limit } = query.value
     const found = alerting.list({ status, limit, beforeId: before })
-    return routeAnswer(context, 'alerts', { alerts: found.map((incident) => alertOf(incident, daemon.now())) })
+    return routeResponse(context, 'alerts', { alerts: found.map((incident) => alertOf(incident, daemon.now())) })
   })
   get(ROUTES.alert.path, (context, alerting) => {
-    const detail = maybeShown(alerting, context.req.param('id') ?? '')
+    const detail = findAlert(alerting, context.req.param('id') ?? '')
     return detail === undefined
       ? noSuchAlert(context)
-      : routeAnswer(context, 'alert', alertReportOf(detail, daemon.now()))
+      : routeResponse(context, 'alert', alertReportOf(detail, daemon.now()))
   })
   get(ROUTES.alerting.path, (context, alerting) => context.json(alertingOf(alerting.status(), daemon.now())))
   get(ROUTES.silences.path, (context, alerting) =>
@@ -39,7 +39,7 @@ export function addAlertReading(app: Hono, daemon: Daemon): void {
   )
   get(ROUTES.deliveries.path, (context, alerting) => {
     const query = parse(deliveriesQuery, context.req.query())
-    if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
+    if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
     const { state, channel, alert, before, limit } = query.value
     const states = state === undefined ? undefined : [state]
     const found = alerting.deliveries({ states, channel, incident: alert, limit, beforeId: before })
@@ -53,7 +53,7 @@ function withAlerting<Answer extends Response | Promise<Response>>(
   answer: (alerting: Alerting) => Answer,
 ): Answer | Response {
   return alerting === undefined
-    ? errorAnswer(context, 'unavailable', 'Alerting is not running in this watchdog.')
+    ? errorResponse(context, 'unavailable', 'Alerting is not running in this watchdog.')
     : answer(alerting)
 }
 
@@ -63,10 +63,10 @@ function idOf(text: string | undefined): number | undefined {
 }
 
 function noSuchAlert(context: Context): Response {
-  return errorAnswer(context, 'no-such-alert', `There is no alert ${context.req.param('id')}.`)
+  return errorResponse(context, 'no-such-alert', `There is no alert ${context.req.param('id')}.`)
 }
 
-function maybeShown(alerting: Alerting, text: string) {
+function findAlert(alerting: Alerting, text: string) {
   const id = idOf(text)
   return id === undefined ? undefined : alerting.show(id)
 }
@@ -74,49 +74,51 @@ function maybeShown(alerting: Alerting, text: string) {
 type Change<Body> = (alerting: Alerting, body: Body, context: Context) => Response | Promise<Response>
 
 /** Adds the socket routes that change alerts, silences and deliveries. */
-export function addAlertChanging(app: Hono, daemon: Daemon): void {
+export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
   const post = <Body>(path: string, schema: z.ZodType<Body>, change: Change<Body>) => {
     app.post(path, (context) =>
       withAlerting(context, daemon, async (alerting) => {
         const body = await bodyOf(context, schema)
-        if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+        if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
         return change(alerting, body.value, context)
       }),
     )
   }
   post(ROUTES.acknowledge.path, acknowledgement, (alerting, { by, comment }, context) => {
     const id = idOf(context.req.param('id'))
-    return id === undefined ? noSuchAlert(context) : changed(context, alerting.acknowledge(id, by, comment))
+    return id === undefined ? noSuchAlert(context) : changeResponse(context, alerting.acknowledge(id, by, comment))
   })
-  post(ROUTES.silence.path, silenceRequest, (alerting, request, context) => changed(context, alerting.silence(request)))
-  post(ROUTES.endSilence.path, silenceEnd, (alerting, { by }, context) => {
+  post(ROUTES.silence.path, silenceRequest, (alerting, request, context) =>
+    changeResponse(context, alerting.silence(request)),
+  )
+  post(ROUTES.endSilence.path, endSilenceRequest, (alerting, { by }, context) => {
     const id = idOf(context.req.param('id'))
-    if (id !== undefined) return changed(context, alerting.endSilence(id, by))
-    return errorAnswer(context, 'not-found', `There is no silence ${context.req.param('id')}.`)
+    if (id !== undefined) return changeResponse(context, alerting.endSilence(id, by))
+    return errorResponse(context, 'not-found', `There is no silence ${context.req.param('id')}.`)
   })
   post(ROUTES.replay.path, replayRequest, (alerting, { by, ids, channel }, context) => {
-    return changed(context, alerting.replay({ ids, channel }, by))
+    return changeResponse(context, alerting.replay({ ids, channel }, by))
   })
-  post(ROUTES.testChannels.path, legsRequest, async (alerting, { channel }, context) => {
-    const why = whyNobody(alerting, channel)
-    if (why !== undefined) return errorAnswer(context, 'refused', why)
+  post(ROUTES.testChannels.path, channelTestRequest, async (alerting, { channel }, context) => {
+    const why = missingChannelError(alerting, channel)
+    if (why !== undefined) return errorResponse(context, 'refused', why)
     const legs = await alerting.test(channel)
     return context.json({ ok: legs.every(({ ok }) => ok), legs: legs.map(legOf) })
   })
-  post(ROUTES.drill.path, legsRequest, async (alerting, { channel }, context) => {
-    const why = whyNobody(alerting, channel)
-    if (why !== undefined) return errorAnswer(context, 'refused', why)
+  post(ROUTES.drill.path, channelTestRequest, async (alerting, { channel }, context) => {
+    const why = missingChannelError(alerting, channel)
+    if (why !== undefined) return errorResponse(context, 'refused', why)
     return context.json(drillOf(await alerting.drill(channel), daemon.now()))
   })
 }
 
 /** Sends the result of a change. All of these routes use the same status for a refusal. */
-function changed(context: Context, answer: AlertAnswer): Response {
+function changeResponse(context: Context, answer: AlertAnswer): Response {
   return context.json(answer, answer.ok ? 200 : ROUTES.acknowledge.noWith)
 }
 
 /** Returns why there is no channel to test, if that is so. A test of no channels would otherwise report success. */
-function whyNobody(alerting: Alerting, channel: string | undefined): string | undefined {
+function missingChannelError(alerting: Alerting, channel: string | undefined): string | undefined {
   const channels = configuredChannels(alerting.status())
   if (channels.length === 0) return 'No channel is configured, so nobody can be notified.'
   if (channel === undefined || channels.some((each) => each.channel === channel)) return undefined

@@ -2,14 +2,14 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { NOON } from '../../../test/faces/clock.ts'
 import { cutOffViews, healthyViews, nodeDownViews } from '../../../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
-import { type Serving, serving, until } from '../../../test/faces/serving.ts'
+import { startTestServer, type TestServer, until } from '../../../test/faces/serving.ts'
 import { clusters as clustersSchema, guests as guestsSchema, history as historySchema } from '../../api/cluster.ts'
 import type { HistoryPoint } from '../../ports/cluster.ts'
 
-let served: Serving
+let served: TestServer
 let cluster: FakeCluster
 beforeAll(async () => {
-  served = await serving()
+  served = await startTestServer()
 })
 afterAll(() => served.close())
 beforeEach(() => {

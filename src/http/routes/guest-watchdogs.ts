@@ -2,25 +2,25 @@ import type { Hono } from 'hono'
 import type { z } from 'zod'
 import { ROUTES } from '../../api/routes.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import type { GuestAnswer, GuestWatchdogs } from '../../ports/guest-watchdog.ts'
-import { bodyOf, errorAnswer, parse } from '../answers.ts'
+import type { GuestWatchdogResult, GuestWatchdogs } from '../../ports/guest-watchdog.ts'
+import { bodyOf, errorResponse, parse } from '../answers.ts'
 
-type Asked<T> = { readonly method: string; readonly path: string } & (
+type RouteWithInput<T> = { readonly method: string; readonly path: string } & (
   | { readonly query: z.ZodType<T> }
   | { readonly body: z.ZodType<T> }
 )
-type Answered = GuestAnswer<object> | Promise<GuestAnswer<object>>
+type HandlerResult = GuestWatchdogResult<object> | Promise<GuestWatchdogResult<object>>
 
 /** Adds the socket routes for the watchdogs of VMs. */
 export function addGuestWatchdogs(app: Hono, daemon: Daemon): void {
-  const add = <T>(route: Asked<T>, answer: (watchdogs: GuestWatchdogs, asked: T) => Answered) =>
+  const add = <T>(route: RouteWithInput<T>, answer: (watchdogs: GuestWatchdogs, asked: T) => HandlerResult) =>
     app.on(route.method, route.path, async (context) => {
       const asked = 'body' in route ? await bodyOf(context, route.body) : parse(route.query, context.req.query())
-      if (!asked.ok) return errorAnswer(context, 'bad-request', asked.sentence)
+      if (!asked.ok) return errorResponse(context, 'bad-request', asked.sentence)
       const watchdogs = daemon.guestWatchdogs?.()
-      if (watchdogs === undefined) return errorAnswer(context, 'no-such-cluster', 'No Proxmox cluster is configured.')
+      if (watchdogs === undefined) return errorResponse(context, 'no-such-cluster', 'No Proxmox cluster is configured.')
       const outcome = await answer(watchdogs, asked.value)
-      return outcome.ok ? context.json(outcome.value) : errorAnswer(context, outcome.code, outcome.sentence)
+      return outcome.ok ? context.json(outcome.value) : errorResponse(context, outcome.code, outcome.sentence)
     })
   add(ROUTES.guestWatchdog, (watchdogs, name) => watchdogs.status(name))
   add(ROUTES.enableGuestWatchdog, (watchdogs, order) => watchdogs.enable(order))

@@ -2,45 +2,45 @@ import type { Context, Hono } from 'hono'
 import {
   armRequest,
   disarmRequest,
-  type NodeWatchdogStatusAnswer,
-  type NodeWatchdogWorkAnswer,
+  type NodeWatchdogStatusResponse,
+  type NodeWatchdogWorkResponse,
   nodeWatchdogQuery,
 } from '../../api/audit.ts'
 import { ROUTES } from '../../api/routes.ts'
 import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import type { NodeName, NodeWatchdogStatus, NodeWatchdogs, NodeWatchdogWork } from '../../ports/node-watchdog.ts'
-import { bodyOf, errorAnswer, parse, routeAnswer } from '../answers.ts'
-import { futureOf, maybe, pastOf } from '../views/moments.ts'
+import type { NodeName, NodeWatchdogProgress, NodeWatchdogStatus, NodeWatchdogs } from '../../ports/node-watchdog.ts'
+import { bodyOf, errorResponse, parse, routeResponse } from '../answers.ts'
+import { futureOf, mapDefined, pastOf } from '../views/moments.ts'
 
 /** Adds the socket routes for the audit and for node watchdogs. */
 export function addNodeWatchdogs(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.audit.path, async (context) => {
     if (daemon.audit === undefined)
-      return errorAnswer(context, 'unavailable', 'The audit is not available in this watchdog.')
+      return errorResponse(context, 'unavailable', 'The audit is not available in this watchdog.')
     return context.json({ findings: await daemon.audit() })
   })
   app.get(ROUTES.nodeWatchdog.path, (context) =>
     withNode(context, daemon, async (watchdogs, name) => {
       const status = await watchdogs.status(name)
       return status === undefined
-        ? nobody(context, name)
-        : routeAnswer(context, 'nodeWatchdog', nodeWatchdogStatusOf(status, daemon.now()))
+        ? noSuchNode(context, name)
+        : routeResponse(context, 'nodeWatchdog', nodeWatchdogStatusOf(status, daemon.now()))
     }),
   )
   app.get(ROUTES.nodeWatchdogWork.path, (context) =>
     withNode(context, daemon, async (watchdogs, name) => {
       const work = watchdogs.work(name)
       return work === undefined
-        ? nobody(context, name)
-        : routeAnswer(context, 'nodeWatchdogWork', nodeWatchdogWorkOf(work, daemon.now()))
+        ? noSuchNode(context, name)
+        : routeResponse(context, 'nodeWatchdogWork', nodeWatchdogWorkOf(work, daemon.now()))
     }),
   )
   app.post(ROUTES.disarmNodeWatchdog.path, async (context) => {
     const watchdogs = daemon.nodeWatchdogs?.()
     if (watchdogs === undefined) return noCluster(context)
     const body = await bodyOf(context, disarmRequest)
-    if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+    if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const answer = await watchdogs.disarm({
       node: context.req.param('node'),
       ...body.value,
@@ -51,7 +51,7 @@ export function addNodeWatchdogs(app: Hono, daemon: Daemon): void {
     const watchdogs = daemon.nodeWatchdogs?.()
     if (watchdogs === undefined) return noCluster(context)
     const body = await bodyOf(context, armRequest)
-    if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+    if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const { by, cluster } = body.value
     const node = context.req.param('node')
     const answer = await watchdogs.arm({ node, by, cluster })
@@ -67,21 +67,21 @@ async function withNode(
   const watchdogs = daemon.nodeWatchdogs?.()
   if (watchdogs === undefined) return noCluster(context)
   const query = parse(nodeWatchdogQuery, context.req.query())
-  if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
+  if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
   const { cluster } = query.value
   const node = context.req.param('node') ?? ''
   return answer(watchdogs, { node, cluster })
 }
 
 function noCluster(context: Context): Response {
-  return errorAnswer(context, 'no-such-cluster', 'No Proxmox cluster is configured: there are no nodes to disarm.')
+  return errorResponse(context, 'no-such-cluster', 'No Proxmox cluster is configured: there are no nodes to disarm.')
 }
 
-function nobody(context: Context, { node }: NodeName): Response {
-  return errorAnswer(context, 'no-such-node', `The name ${node} does not match exactly one Proxmox node.`)
+function noSuchNode(context: Context, { node }: NodeName): Response {
+  return errorResponse(context, 'no-such-node', `The name ${node} does not match exactly one Proxmox node.`)
 }
 
-function nodeWatchdogWorkOf({ row, working, steps }: NodeWatchdogWork, now: At): NodeWatchdogWorkAnswer {
+function nodeWatchdogWorkOf({ row, working, steps }: NodeWatchdogProgress, now: At): NodeWatchdogWorkResponse {
   return {
     working,
     steps: steps.map(({ id, at, sentence }) => ({ id, at: pastOf(at, now), sentence })),
@@ -91,14 +91,14 @@ function nodeWatchdogWorkOf({ row, working, steps }: NodeWatchdogWork, now: At):
       by: row.by,
       reason: row.reason,
       since: pastOf(row.since, now),
-      rearm: row.goal === 'armed' ? undefined : maybe(row.rearmAt, (at) => futureOf(at, now)),
+      rearm: row.goal === 'armed' ? undefined : mapDefined(row.rearmAt, (at) => futureOf(at, now)),
       settled: row.settledAt !== undefined,
       note: row.note,
     },
   }
 }
 
-function nodeWatchdogStatusOf(status: NodeWatchdogStatus, now: At): NodeWatchdogStatusAnswer {
+function nodeWatchdogStatusOf(status: NodeWatchdogStatus, now: At): NodeWatchdogStatusResponse {
   const { cluster, armed, facts, findings } = status
   const { node, online, lrm, journal, inside } = facts
   return {
@@ -107,15 +107,15 @@ function nodeWatchdogStatusOf(status: NodeWatchdogStatus, now: At): NodeWatchdog
     node,
     armed,
     online,
-    lrm: maybe(lrm, ({ state, watchdog }) => ({ state, watchdog })),
-    journal: maybe(journal, (read) => ({
+    lrm: mapDefined(lrm, ({ state, watchdog }) => ({ state, watchdog })),
+    journal: mapDefined(journal, (read) => ({
       mux: read.mux,
       driver: read.driver,
       lrm: read.lrm,
       crm: read.crm,
       clients: [...read.clients],
     })),
-    inside: maybe(inside, (seen) => ({
+    inside: mapDefined(inside, (seen) => ({
       root: seen.root,
       marker: seen.marker,
       deviceNode: seen.deviceNode,

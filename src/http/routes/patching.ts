@@ -3,10 +3,10 @@ import { patchReport, restorePointRequest } from '../../api/patching.ts'
 import { ROUTES } from '../../api/routes.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { Patching } from '../../ports/patching.ts'
-import { bodyOf, errorAnswer } from '../answers.ts'
+import { bodyOf, errorResponse } from '../answers.ts'
 import { patchRunOf } from '../views/patching.ts'
 
-export function addPatchingReading(app: Hono, daemon: Daemon): void {
+export function addPatchingReadRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.patching.path, (context) =>
     context.json({ runs: (daemon.patchRuns?.() ?? []).map((run) => patchRunOf(run, daemon.now())) }),
   )
@@ -17,21 +17,21 @@ export function addPatching(app: Hono, daemon: Daemon): void {
   const serve = (answer: (context: Context, patching: Patching) => Promise<Response>) => async (context: Context) => {
     const patching = await daemon.patching?.()
     return patching === undefined
-      ? errorAnswer(context, 'unavailable', 'This watchdog cannot patch guests.')
+      ? errorResponse(context, 'unavailable', 'This watchdog cannot patch guests.')
       : answer(context, patching)
   }
   app.get(
     ROUTES.inventory.path,
     serve(async (context, patching) => {
       const found = await patching.inventory()
-      return found.ok ? context.json({ hosts: found.hosts }) : errorAnswer(context, 'unavailable', found.sentence)
+      return found.ok ? context.json({ hosts: found.hosts }) : errorResponse(context, 'unavailable', found.sentence)
     }),
   )
   app.post(
     ROUTES.reportPatching.path,
     serve(async (context, patching) => {
       const body = await bodyOf(context, patchReport)
-      if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+      if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
       const answer = patching.report(body.value)
       return context.json(answer, answer.ok ? 200 : ROUTES.reportPatching.noWith)
     }),
@@ -40,7 +40,7 @@ export function addPatching(app: Hono, daemon: Daemon): void {
     ROUTES.restorePoint.path,
     serve(async (context, patching) => {
       const body = await bodyOf(context, restorePointRequest)
-      if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+      if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
       const answer = await patching.act(body.value)
       return context.json(answer, answer.ok ? 200 : ROUTES.restorePoint.noWith)
     }),

@@ -4,12 +4,12 @@ import { UPDATE_REQUESTS, type UpdatePlan, updateOptions } from '../../api/updat
 import { NOT_CONFIGURED } from '../../api/words/updates.ts'
 import { failure } from '../../core/result.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { bodyOf, errorAnswer } from '../answers.ts'
+import { bodyOf, errorResponse } from '../answers.ts'
 import { newestRuns, updateRunOf, updatesOf } from '../views/updates.ts'
 
 const NO_UPDATES = failure('not-configured', NOT_CONFIGURED)
 
-export function addUpdateReading(app: Hono, daemon: Daemon): void {
+export function addUpdateReadRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.updates.path, (context) => context.json(updatesOf(daemon, daemon.now())))
   app.get(ROUTES.updateHistory.path, (context) => {
     const state = daemon.state()
@@ -20,17 +20,17 @@ export function addUpdateReading(app: Hono, daemon: Daemon): void {
 export function addUpdateOrders(app: Hono, daemon: Daemon): void {
   app.post(ROUTES.planUpdate.path, async (context) => {
     const body = await bodyOf(context, updateOptions)
-    if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+    if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const answer = (await daemon.updates?.()?.plan(body.value)) ?? NO_UPDATES
     return answer.ok
       ? context.json(answer.forecast satisfies UpdatePlan)
-      : errorAnswer(context, 'refused', answer.sentence)
+      : errorResponse(context, 'refused', answer.sentence)
   })
   for (const order of ['run', 'pause', 'resume', 'abort'] as const) {
     const route = ROUTES[`${order}Update`]
     app.post(route.path, async (context) => {
       const body = await bodyOf<{ by: string }>(context, UPDATE_REQUESTS[order])
-      if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+      if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
       const { ok, code, sentence } = (await daemon.updates?.()?.order({ ...body.value, order })) ?? NO_UPDATES
       return context.json({ ok, code, sentence }, ok ? 200 : route.noWith)
     })

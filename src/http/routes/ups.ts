@@ -4,17 +4,17 @@ import { ROUTES } from '../../api/routes.ts'
 import { upsCommandRequest, upsCommandsQuery, upsForceRequest, upsSetRequest } from '../../api/ups.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { UpsAnswer, UpsControl } from '../../ports/ups.ts'
-import { bodyOf, errorAnswer, parse, routeAnswer } from '../answers.ts'
+import { bodyOf, errorResponse, parse, routeResponse } from '../answers.ts'
 import { upsOf } from '../views/ups.ts'
 
 export function addUps(app: Hono, daemon: Daemon): void {
-  app.get(ROUTES.ups.path, (context) => routeAnswer(context, 'ups', upsOf(daemon.state(), daemon.now())))
+  app.get(ROUTES.ups.path, (context) => routeResponse(context, 'ups', upsOf(daemon.state(), daemon.now())))
 }
 
 /** Adds the socket routes that poll or control a UPS. One of their callers is the NOTIFYCMD of upsmon. */
-export function addUpsAsking(app: Hono, daemon: Daemon): void {
+export function addUpsControlRoutes(app: Hono, daemon: Daemon): void {
   const control = () => daemon.upsControl?.()
-  const none = (context: Context) => errorAnswer(context, 'not-found', 'No UPS is configured.')
+  const none = (context: Context) => errorResponse(context, 'not-found', 'No UPS is configured.')
   app.post(ROUTES.lookAtUps.path, (context) => {
     control()?.look()
     return context.json({ ok: true })
@@ -25,15 +25,15 @@ export function addUpsAsking(app: Hono, daemon: Daemon): void {
   })
   app.get(ROUTES.upsCommands.path, async (context) => {
     const query = parse(upsCommandsQuery, context.req.query())
-    if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
+    if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
     const answer = await control()?.commands(query.value.ups)
     if (answer === undefined) return none(context)
     return context.json(answer, answer.ok ? 200 : ROUTES.upsCommands.noWith)
   })
-  const changing = <T>(route: 'upsCommand' | 'upsSet' | 'upsForce', schema: z.ZodType<T>, act: Act<T>) =>
+  const changing = <T>(route: 'upsCommand' | 'upsSet' | 'upsForce', schema: z.ZodType<T>, act: UpsHandler<T>) =>
     app.post(ROUTES[route].path, async (context) => {
       const body = await bodyOf(context, schema)
-      if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+      if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
       const asked = control()
       if (asked === undefined) return none(context)
       const answer = await act(asked, body.value)
@@ -44,4 +44,4 @@ export function addUpsAsking(app: Hono, daemon: Daemon): void {
   changing('upsForce', upsForceRequest, (asked, { ups }) => asked.forceShutdown(ups))
 }
 
-type Act<T> = (control: UpsControl, asked: T) => Promise<UpsAnswer>
+type UpsHandler<T> = (control: UpsControl, asked: T) => Promise<UpsAnswer>

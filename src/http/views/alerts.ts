@@ -14,15 +14,15 @@ import type { At } from '../../core/time.ts'
 import {
   type AlertingStatus,
   type ChannelStatus,
+  type ChannelTestResult,
   configuredChannels,
   type DrillReport,
   type HeartbeatInStatus,
   type HeartbeatOutStatus,
   type IncidentDetail,
-  type LegResult,
   type ServerStatus,
 } from '../../ports/alerting.ts'
-import { isoOf, maybe, wallFuture, wallPast } from './moments.ts'
+import { isoOf, mapDefined, wallFuture, wallPast } from './moments.ts'
 
 export function alertOf(incident: Incident, now: At): Alert {
   const { id, status, severity, source, fingerprint, labels, annotations, link, remindAtMs } = incident
@@ -40,12 +40,12 @@ export function alertOf(incident: Incident, now: At): Alert {
     annotations: { ...annotations },
     link,
     started: wallPast(incident.startsMs, now),
-    ended: maybe(incident.endsMs, (ms) => wallPast(ms, now)),
+    ended: mapDefined(incident.endsMs, (ms) => wallPast(ms, now)),
     updated: wallPast(incident.updatedMs, now),
     notified: incident.told,
-    acknowledged: maybe(acknowledged, ({ by, atMs, comment }) => ({ by, since: wallPast(atMs, now), comment })),
-    muted: maybe(muted, ({ by, id, sinceMs }) => ({ by, id, since: wallPast(sinceMs, now) })),
-    reminder: maybe(remindAtMs, (ms) => wallFuture(ms, now)),
+    acknowledged: mapDefined(acknowledged, ({ by, atMs, comment }) => ({ by, since: wallPast(atMs, now), comment })),
+    muted: mapDefined(muted, ({ by, id, sinceMs }) => ({ by, id, since: wallPast(sinceMs, now) })),
+    reminder: mapDefined(remindAtMs, (ms) => wallFuture(ms, now)),
   }
 }
 
@@ -55,7 +55,7 @@ export function alertReportOf({ incident, timeline, deliveries, folded }: Incide
     timeline: timeline.map(({ atMs, kind, sentence }) => ({ at: isoOf(atMs), kind, sentence })),
     deliveries: deliveries.map((delivery) => deliveryOf(delivery, now)),
     inhibits: folded,
-    extra: maybe(incident.extra, (extra) => ({ ...extra })),
+    extra: mapDefined(incident.extra, (extra) => ({ ...extra })),
   }
 }
 
@@ -84,8 +84,8 @@ export function deliveryOf(delivery: Delivery, now: At): DeliveryView {
     attempts,
     plain,
     digest,
-    delivered: maybe(delivery.deliveredMs, (ms) => wallPast(ms, now)),
-    lastError: maybe(lastError, ({ code, sentence }) => ({ code, sentence })),
+    delivered: mapDefined(delivery.deliveredMs, (ms) => wallPast(ms, now)),
+    lastError: mapDefined(lastError, ({ code, sentence }) => ({ code, sentence })),
   }
 }
 
@@ -94,9 +94,9 @@ export function alertingOf(status: AlertingStatus, now: At): AlertingReport {
     firing: { ...status.firing },
     inbox: status.inbox,
     channels: status.channels.map((channel) => channelOf(channel, now)),
-    drill: maybe(status.drill, (drill) => drillOf(drill, now)),
-    drillWorked: maybe(lastGoodDrillMs(status), (ms) => wallPast(ms, now)),
-    drillDue: maybe(status.drillDueMs, (ms) => wallFuture(ms, now)),
+    drill: mapDefined(status.drill, (drill) => drillOf(drill, now)),
+    drillWorked: mapDefined(lastGoodDrillMs(status), (ms) => wallPast(ms, now)),
+    drillDue: mapDefined(status.drillDueMs, (ms) => wallFuture(ms, now)),
     heartbeatsOut: status.heartbeatsOut.map((heartbeat) => heartbeatOutOf(heartbeat, now)),
     heartbeatsIn: status.heartbeatsIn.map((heartbeat) => heartbeatInOf(heartbeat, now)),
     hooks: Object.fromEntries(Object.entries(status.hooks).map(([hook, results]) => [hook, { ...results }])),
@@ -122,7 +122,7 @@ export function briefOf(status: AlertingStatus, now: At): AlertingBrief {
       failingSinceMs === undefined ? [] : [{ channel, since: wallPast(failingSinceMs, now) }],
     ),
     away: away.length === 0 ? undefined : away,
-    drill: maybe(status.drill, ({ startedMs, ok }) => ({ started: wallPast(startedMs, now), ok })),
+    drill: mapDefined(status.drill, ({ startedMs, ok }) => ({ started: wallPast(startedMs, now), ok })),
   }
 }
 
@@ -135,37 +135,40 @@ export function drillOf({ startedMs, ok, legs }: DrillReport, now: At): Drill {
   return { started: wallPast(startedMs, now), ok, legs: legs.map(legOf) }
 }
 
-export function legOf({ channel, ok, proof, latencyMs, sentence }: LegResult): DrillLeg {
+export function legOf({ channel, ok, proof, latencyMs, sentence }: ChannelTestResult): DrillLeg {
   return { channel, ok, proof, latencyMs, sentence }
 }
 
 function channelOf(channel: ChannelStatus, now: At): NotificationChannel {
   const { failingSinceMs, lastError } = channel
-  const error = maybe(lastError, ({ code, sentence }) => ({ code, sentence }))
+  const error = mapDefined(lastError, ({ code, sentence }) => ({ code, sentence }))
   return {
     name: channel.channel,
     type: channel.type,
     local: channel.local,
-    failing: maybe(failingSinceMs, (ms) => ({ since: wallPast(ms, now), error })),
+    failing: mapDefined(failingSinceMs, (ms) => ({ since: wallPast(ms, now), error })),
     queued: channel.queued,
-    oldestQueued: maybe(channel.oldestMs, (ms) => wallPast(ms, now)),
+    oldestQueued: mapDefined(channel.oldestMs, (ms) => wallPast(ms, now)),
     dead: channel.dead,
-    lastDelivered: maybe(channel.lastDeliveredMs, (ms) => wallPast(ms, now)),
+    lastDelivered: mapDefined(channel.lastDeliveredMs, (ms) => wallPast(ms, now)),
     delivered: channel.delivered,
     failures: { ...channel.failures },
-    servers: maybe(channel.servers, (servers) => servers.map((server) => serverOf(server, now))),
+    servers: mapDefined(channel.servers, (servers) => servers.map((server) => serverOf(server, now))),
   }
 }
 
 function serverOf({ name, awaySinceMs, trouble }: ServerStatus, now: At) {
-  return { name, away: maybe(awaySinceMs, (ms) => ({ since: wallPast(ms, now), error: trouble && { ...trouble } })) }
+  return {
+    name,
+    away: mapDefined(awaySinceMs, (ms) => ({ since: wallPast(ms, now), error: trouble && { ...trouble } })),
+  }
 }
 
 function heartbeatOutOf({ name, type, lastSentMs, lastOk, sentence }: HeartbeatOutStatus, now: At) {
-  return { name, type, last: maybe(lastSentMs, (ms) => wallPast(ms, now)), ok: lastOk, sentence }
+  return { name, type, last: mapDefined(lastSentMs, (ms) => wallPast(ms, now)), ok: lastOk, sentence }
 }
 
 function heartbeatInOf({ name, state, sentence, lastMs, periodMs, dueMs }: HeartbeatInStatus, now: At) {
-  const last = maybe(lastMs, (ms) => wallPast(ms, now))
-  return { name, state, sentence, last, periodMs, due: maybe(dueMs, (ms) => wallFuture(ms, now)) }
+  const last = mapDefined(lastMs, (ms) => wallPast(ms, now))
+  return { name, state, sentence, last, periodMs, due: mapDefined(dueMs, (ms) => wallFuture(ms, now)) }
 }

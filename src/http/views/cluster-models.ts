@@ -4,36 +4,36 @@ import { type At, elapsedMs } from '../../core/time.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 
-export type SeenCluster = { readonly watch: ClusterWatch; readonly model: ClusterModel }
+export type WatchedClusterModel = { readonly watch: ClusterWatch; readonly model: ClusterModel }
 
 /**
  * A model is reused for this long, so that simultaneous page refreshes and scrapes share it. Ages are accurate to this
  * interval.
  */
-const GOOD_FOR_MS = 1_000
+const CACHE_MS = 1_000
 
-const judged = new WeakMap<object, ClusterModel>()
+const modelCache = new WeakMap<object, ClusterModel>()
 
 /** Returns the current model of every Proxmox cluster. It uses the last poll and sends no requests. */
-export function clustersNow(daemon: Daemon): readonly SeenCluster[] {
+export function currentClusters(daemon: Daemon): readonly WatchedClusterModel[] {
   const now = daemon.now()
   return (daemon.clusters?.() ?? []).map((watch) => ({ watch, model: modelOf(watch, now) }))
 }
 
 /** Finds a cluster by its configured name, or by the name that Proxmox reports. */
-export function clusterNamed(daemon: Daemon, name: string): SeenCluster | undefined {
-  const all = clustersNow(daemon)
+export function clusterNamed(daemon: Daemon, name: string): WatchedClusterModel | undefined {
+  const all = currentClusters(daemon)
   return all.find(({ model }) => model.cluster === name) ?? all.find(({ model }) => model.ownName === name)
 }
 
 function modelOf(watch: ClusterWatch, now: At): ClusterModel {
   const views = watch.views()
-  const known = judged.get(views)
+  const known = modelCache.get(views)
   if (known !== undefined) {
     const passedMs = elapsedMs(known.at, now)
-    if (passedMs >= 0 && passedMs <= GOOD_FOR_MS) return known
+    if (passedMs >= 0 && passedMs <= CACHE_MS) return known
   }
   const model = judgeCluster(views, now, watch.pollMs)
-  judged.set(views, model)
+  modelCache.set(views, model)
   return model
 }

@@ -1,10 +1,10 @@
-import type { Cluster, ClusterNode, Guest, Guests, GuestsBrief, Quorum, Unread } from '../../api/cluster.ts'
+import type { Cluster, ClusterNode, ClusterReadFailure, Guest, Guests, GuestsBrief, Quorum } from '../../api/cluster.ts'
 import type { Trouble } from '../../api/values.ts'
 import { reportedMargin } from '../../core/cluster/margin.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../../core/cluster/model-types.ts'
 import type { ReadError, Section } from '../../core/cluster/types.ts'
-import { clause, list } from '../../core/phrase.ts'
-import { maybe, wallPast } from './moments.ts'
+import { asClause, list } from '../../core/phrase.ts'
+import { mapDefined, wallPast } from './moments.ts'
 
 /** Converts a cluster model for the API. Data that could not be read is omitted, and listed in `notRead`. */
 export function clusterOf(model: ClusterModel): Cluster {
@@ -35,7 +35,7 @@ function factsOf(model: ClusterModel): Omit<Cluster, 'troubles'> {
     tasks: model.tasks
       .filter(({ endS }) => endS === undefined)
       .map(({ node, type, id, user, startS }) => ({ node, type, id, user, started: wallPast(startS * 1000, at) })),
-    ceph: maybe(model.ceph, ({ value }) => ({ health: value.health, checks: [...value.checks] })),
+    ceph: mapDefined(model.ceph, ({ value }) => ({ health: value.health, checks: [...value.checks] })),
     notRead: notReadOf(model),
   }
 }
@@ -94,7 +94,7 @@ function nodeOf(node: NodeModel, { agreement }: ClusterModel): ClusterNode {
     rootTotalBytes: own?.rootTotalBytes ?? node.row?.diskMaxBytes,
     loads: own === undefined ? undefined : [...own.loads],
     haState: node.haState,
-    lrm: maybe(node.lrm, ({ state, watchdog, dead }) => ({ state, watchdog, dead })),
+    lrm: mapDefined(node.lrm, ({ state, watchdog, dead }) => ({ state, watchdog, dead })),
     inMaintenance: node.inMaintenance,
     updatesPending: updatesPending(node),
     rebootRequired: node.rebootRequired,
@@ -111,7 +111,7 @@ export function updatesPending({ updates }: NodeModel): number | undefined {
 }
 
 function haOf({ ha }: ClusterModel): Cluster['ha'] {
-  return maybe(ha, ({ ageMs, value }) => ({
+  return mapDefined(ha, ({ ageMs, value }) => ({
     ageMs,
     armed: value.armed,
     master: value.master?.node,
@@ -122,7 +122,7 @@ function haOf({ ha }: ClusterModel): Cluster['ha'] {
   }))
 }
 
-function notReadOf({ nodes, unreached }: ClusterModel): Unread[] {
+function notReadOf({ nodes, unreached }: ClusterModel): ClusterReadFailure[] {
   const endpoints = Object.entries(unreached).map(([endpoint, { code, sentence }]) => ({
     ...{ node: endpoint, code, sentence },
   }))
@@ -166,7 +166,7 @@ function guestOf(guest: GuestModel, { at }: ClusterModel): Guest {
     memoryBytes: row.memoryBytes,
     memoryMaxBytes: row.memoryMaxBytes,
     backedUp: guest.backedUp,
-    lastBackup: maybe(guest.lastGoodBackupS, (endS) => wallPast(endS * 1000, at)),
+    lastBackup: mapDefined(guest.lastGoodBackupS, (endS) => wallPast(endS * 1000, at)),
     ageMs: guest.ageMs,
   }
 }
@@ -193,7 +193,7 @@ export function guestsBriefOf({ guests, backups }: ClusterModel): GuestsBrief {
     templates: guests.length - machines.length,
     down: ids(machines.filter((guest) => guest.running === false && shouldRun(guest) === true)),
     locked: ids(machines.filter(({ lock }) => lock !== undefined)),
-    notBackedUp: maybe(backups, () => machines.filter(({ backedUp }) => backedUp === false).length),
+    notBackedUp: mapDefined(backups, () => machines.filter(({ backedUp }) => backedUp === false).length),
   }
 }
 
@@ -232,7 +232,9 @@ function quorumTroubles({ name, trusted, nodes, quorum }: Omit<Cluster, 'trouble
     const without = nodes.filter(({ standing }) => standing === 'no-quorum').map((node) => node.name)
     if (without.length === 0)
       return [critical(`No node of cluster ${name} is responding. This is its last known state.`)]
-    return [critical(`Cluster ${name} has no quorum according to ${named(without)}. This is its last known state.`)]
+    return [
+      critical(`Cluster ${name} has no quorum according to ${abbreviateNames(without)}. This is its last known state.`),
+    ]
   }
   if (quorum === undefined) return []
   const { survivesFailures, qdevice, qdeviceVotes } = quorum
@@ -293,7 +295,7 @@ function guestTroubles({ guests }: ClusterModel): Trouble[] {
   const down = guests.filter((guest) => !guest.template && guest.running === false && shouldRun(guest) === true)
   if (down.length === 0) return []
   const names = down.map(({ id, name }) => (name === '' ? id : `${name} (${id})`))
-  return [critical(`${named(names)} ${down.length === 1 ? 'is' : 'are'} down but should be running.`)]
+  return [critical(`${abbreviateNames(names)} ${down.length === 1 ? 'is' : 'are'} down but should be running.`)]
 }
 
 function storageTroubles({ storages }: Omit<Cluster, 'troubles'>): Trouble[] {
@@ -304,7 +306,7 @@ function storageTroubles({ storages }: Omit<Cluster, 'troubles'>): Trouble[] {
     return [
       ...(away.length === 0
         ? []
-        : [critical(`Storage ${name} is inactive${those[0]?.shared ? ` on ${named(away)}` : ''}.`)]),
+        : [critical(`Storage ${name} is inactive${those[0]?.shared ? ` on ${abbreviateNames(away)}` : ''}.`)]),
       ...(ratio > FULL_RATIO ? [warning(`Storage ${name} is ${Math.floor(ratio * 100)} % full.`)] : []),
     ]
   })
@@ -324,14 +326,14 @@ function replicationTroubles({ replication }: Omit<Cluster, 'troubles'>): Troubl
     const times = failures === 1 ? 'failed' : `failed ${failures} times in a row`
     return [
       warning(
-        `Replication ${id} from ${source} to ${target} ${times}${error === undefined ? '' : `: ${clause(error)}`}.`,
+        `Replication ${id} from ${source} to ${target} ${times}${error === undefined ? '' : `: ${asClause(error)}`}.`,
       ),
     ]
   })
 }
 
 /** Joins names as `a, b and c`, or as `a, b, c, d and 3 more` if there are many. */
-export function named(names: readonly string[]): string {
+export function abbreviateNames(names: readonly string[]): string {
   if (names.length <= MAX_NAMED + 1) return list(names)
   return `${names.slice(0, MAX_NAMED).join(', ')} and ${names.length - MAX_NAMED} more`
 }

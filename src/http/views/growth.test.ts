@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
-import { calm, hostNow, POLICY, stripNow } from '../../../test/faces/situation.ts'
+import { healthySiteState, hostNow, POLICY, stripNow } from '../../../test/faces/situation.ts'
 import type { DevicePolicy, HostPolicy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'
 import { createMetrics } from '../metrics/metrics.ts'
@@ -27,7 +27,7 @@ function siteOf(count: number) {
   })
   const devices = hosts.map((_, index) => counted({ ...strip, name: `strip-${index}` }))
   const state: State = {
-    ...calm(),
+    ...healthySiteState(),
     policy: { ...POLICY, hosts, devices },
     hostsNow: Object.fromEntries(hosts.map(({ name }) => [name, hostNow(name, 'up')])),
     devicesNow: Object.fromEntries(devices.map(({ name }) => [name, { ...stripNow(), device: name }])),

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import { largeViews } from '../../../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
-import { serving } from '../../../test/faces/serving.ts'
+import { startTestServer } from '../../../test/faces/serving.ts'
 
 test('the history of a cluster covers more nodes than can be queried concurrently', async ({ onTestFinished }) => {
-  const served = await serving()
+  const served = await startTestServer()
   onTestFinished(() => served.close())
   const cluster = new FakeCluster(largeViews(20, 1))
   served.daemon.watched = [cluster]

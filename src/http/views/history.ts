@@ -2,32 +2,32 @@ import type { History, HistoryLine, HistoryQuery } from '../../api/cluster.ts'
 import type { ApiErrorCode } from '../../api/errors.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { findName } from '../../core/find-name.ts'
-import { coarser, type Line, lineOf, resolutionS, summaryOf, within } from '../../core/history/lines.ts'
-import { type Point, recipesFor, type Subject } from '../../core/history/metrics.ts'
+import { downsample, type HistorySeries, resolutionS, seriesOf, summaryOf, within } from '../../core/history/lines.ts'
+import { type Point, type Subject, seriesDefinitionsFor } from '../../core/history/metrics.ts'
 import { type Timeframe, timeframeFor } from '../../core/history/timeframe.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
 import type { At } from '../../core/time.ts'
 import type { ApiOutcome, ClusterWatch, HistoryPoint, HistoryQuery as ProxmoxQuery } from '../../ports/cluster.ts'
-import type { SeenCluster } from './cluster-models.ts'
+import type { WatchedClusterModel } from './cluster-models.ts'
 import { isoOf } from './moments.ts'
 
-export type HistoryAnswer = Result<{ history: History }, CodedFailure<ApiErrorCode>>
+export type HistoryResult = Result<{ history: History }, CodedFailure<ApiErrorCode>>
 
 type Member = { readonly name: string; readonly points: readonly Point[]; readonly why?: string }
 
 const HOUR_S = 3_600
 
 /** Fetches round-robin data from Proxmox and converts it to time series. */
-export async function historyAnswer(
-  { watch, model }: SeenCluster,
+export async function fetchHistory(
+  { watch, model }: WatchedClusterModel,
   query: HistoryQuery,
   queue: HistoryQueue,
   now: At,
-): Promise<HistoryAnswer> {
+): Promise<HistoryResult> {
   const found = findTarget(model, query.target)
   if (!found.ok) return found
   const { target } = found
-  if (recipesFor(target.subject, query.metric) === undefined) return nothingLikeIt(target, query)
+  if (seriesDefinitionsFor(target.subject, query.metric) === undefined) return unsupportedMetric(target, query)
   const nowS = now.wallMs / 1000
   const toS = Math.min(query.to === undefined ? nowS : Date.parse(query.to) / 1000, nowS)
   const fromS = query.from === undefined ? toS - HOUR_S : Date.parse(query.from) / 1000
@@ -50,7 +50,7 @@ export async function historyAnswer(
   return { ok: true, history: historyOf({ target, query, members, fromS, toS, timeframe, reaches, model }) }
 }
 
-type Parts = {
+type HistoryInputs = {
   readonly target: HistoryTarget
   readonly query: HistoryQuery
   readonly members: readonly Member[]
@@ -58,18 +58,18 @@ type Parts = {
   readonly toS: number
   readonly timeframe: Timeframe
   readonly reaches: boolean
-  readonly model: SeenCluster['model']
+  readonly model: WatchedClusterModel['model']
 }
 
-function historyOf({ target, query, members, fromS, toS, timeframe, reaches, model }: Parts): History {
+function historyOf({ target, query, members, fromS, toS, timeframe, reaches, model }: HistoryInputs): History {
   const steps = members.flatMap(({ points }) => resolutionS(points) ?? [])
   const stepS = steps.length === 0 ? undefined : Math.max(...steps)
-  const all = members.map(({ points }) => coarser(points, stepS ?? 0))
+  const all = members.map(({ points }) => downsample(points, stepS ?? 0))
   const inside = all.map((points) => within(points, fromS, toS, stepS ?? 0))
-  const recipes = recipesFor(target.subject, query.metric) ?? []
-  const lines = recipes.map((recipe) => lineOf(recipe, inside))
+  const recipes = seriesDefinitionsFor(target.subject, query.metric) ?? []
+  const lines = recipes.map((recipe) => seriesOf(recipe, inside))
   // The unfiltered series show whether the data starts later than the requested range.
-  const firstDataS = firstOf(recipes.map((recipe) => lineOf(recipe, all)))
+  const firstDataS = firstOf(recipes.map((recipe) => seriesOf(recipe, all)))
   return {
     cluster: model.cluster,
     target: target.id,
@@ -82,27 +82,27 @@ function historyOf({ target, query, members, fromS, toS, timeframe, reaches, mod
     resolutionS: stepS ?? null,
     reaches: reaches && firstDataS !== undefined && firstDataS <= fromS + (stepS ?? 0),
     firstDataS,
-    lines: lines.map(shown),
+    lines: lines.map(toHistoryLine),
     missing: members.flatMap(({ name, points, why }, index) => {
       if (why !== undefined) return [`${name}: ${why}`]
-      const some = recipes.some((recipe) => summaryOf(lineOf(recipe, [inside[index] ?? []]).samples) !== undefined)
+      const some = recipes.some((recipe) => summaryOf(seriesOf(recipe, [inside[index] ?? []]).samples) !== undefined)
       return some || points.length === 0 ? [] : [`${name} recorded nothing in that time.`]
     }),
   }
 }
 
-function shown({ name, unit, samples }: Line): HistoryLine {
+function toHistoryLine({ name, unit, samples }: HistorySeries): HistoryLine {
   const points = samples.map(({ timeS, value }) => ({ timeS, value: value ?? null }))
   return { name, unit, ...summaryOf(samples), points }
 }
 
-function firstOf(lines: readonly Line[]): number | undefined {
+function firstOf(lines: readonly HistorySeries[]): number | undefined {
   const firsts = lines.flatMap(({ samples }) => samples.find(({ value }) => value !== undefined)?.timeS ?? [])
   return firsts.length === 0 ? undefined : Math.min(...firsts)
 }
 
-function nothingLikeIt({ title, subject }: HistoryTarget, { metric }: HistoryQuery): HistoryAnswer {
-  const known = (['cpu', 'mem', 'disk', 'net', 'load'] as const).filter((each) => recipesFor(subject, each))
+function unsupportedMetric({ title, subject }: HistoryTarget, { metric }: HistoryQuery): HistoryResult {
+  const known = (['cpu', 'mem', 'disk', 'net', 'load'] as const).filter((each) => seriesDefinitionsFor(subject, each))
   const sentence = `Proxmox does not record ${metric} for ${title}. Available metrics: ${known.join(', ')}.`
   return { ok: false, code: 'bad-request', sentence }
 }
@@ -127,9 +127,9 @@ function findTarget(model: ClusterModel, given: string | undefined): FoundTarget
   if (given === undefined) return cluster(model)
   const name = findName(namesIn(model), given) ?? given
   const node = model.nodes.find((each) => each.name === name || `node/${each.name}` === name)
-  if (node !== undefined) return single(`node/${node.name}`, node.name, 'node')
+  if (node !== undefined) return singleTarget(`node/${node.name}`, node.name, 'node')
   const storage = model.storages.find((each) => `storage/${each.node}/${each.storage}` === name)
-  if (storage !== undefined) return single(name, `${storage.storage} on ${storage.node}`, 'storage')
+  if (storage !== undefined) return singleTarget(name, `${storage.storage} on ${storage.node}`, 'storage')
   const byNumber = model.guests.find(({ id, vmid }) => id === name || String(vmid) === name)
   const guests = byNumber === undefined ? model.guests.filter((guest) => guest.name === name) : [byNumber]
   const [guest, another] = guests
@@ -141,7 +141,7 @@ function findTarget(model: ClusterModel, given: string | undefined): FoundTarget
     const sentence = `Several guests are called ${name}: use the number ${guests.map(({ vmid }) => vmid).join(' or ')}.`
     return { ok: false, code: 'bad-request', sentence }
   }
-  return single(guest.id, guestTitle(guest), 'guest')
+  return singleTarget(guest.id, guestTitle(guest), 'guest')
 }
 
 function* namesIn({ nodes, storages, guests }: ClusterModel): Generator<string> {
@@ -150,7 +150,7 @@ function* namesIn({ nodes, storages, guests }: ClusterModel): Generator<string> 
   for (const { id, name } of guests) yield* [id, name]
 }
 
-function single(id: string, title: string, subject: Subject): FoundTarget {
+function singleTarget(id: string, title: string, subject: Subject): FoundTarget {
   return { ok: true, target: { id, title, subject, members: [{ name: title, id }] } }
 }
 
@@ -165,10 +165,10 @@ function guestTitle({ vmid, name, node }: GuestModel): string {
 }
 
 type Points = ApiOutcome<readonly HistoryPoint[]>
-type Kept = { readonly watch: ClusterWatch; readonly atMs: number; readonly points: Promise<Points> }
+type CacheEntry = { readonly watch: ClusterWatch; readonly atMs: number; readonly points: Promise<Points> }
 
-const GOOD_FOR_MS = 15_000
-const MAX_KEPT = 64
+const CACHE_MS = 15_000
+const MAX_CACHE_ENTRIES = 64
 const MAX_ASKED_AT_ONCE = 16
 
 /**
@@ -176,36 +176,36 @@ const MAX_ASKED_AT_ONCE = 16
  * queries in flight.
  */
 export class HistoryQueue {
-  readonly #kept = new Map<string, Kept>()
-  #asked = 0
+  readonly #cache = new Map<string, CacheEntry>()
+  #inFlight = 0
 
   ask(watch: ClusterWatch, query: ProxmoxQuery, monoMs: number): Promise<Points> {
     const key = [watch.cluster, query.target, query.timeframe, query.cf].join('\n')
-    const known = this.#kept.get(key)
+    const known = this.#cache.get(key)
     // A reload replaces the watch with a new one of the same name, which invalidates the cache entry.
-    if (known?.watch === watch && monoMs - known.atMs < GOOD_FOR_MS) return known.points
-    if (this.#asked >= MAX_ASKED_AT_ONCE) {
+    if (known?.watch === watch && monoMs - known.atMs < CACHE_MS) return known.points
+    if (this.#inFlight >= MAX_ASKED_AT_ONCE) {
       const sentence = `${MAX_ASKED_AT_ONCE} history queries are in progress, which is the limit: try again in a moment.`
       return Promise.resolve({ ok: false, code: 'aborted', sentence })
     }
-    this.#asked += 1
+    this.#inFlight += 1
     const points = watch.history(query).finally(() => {
-      this.#asked -= 1
+      this.#inFlight -= 1
     })
-    this.#keep(key, { watch, atMs: monoMs, points })
+    this.#store(key, { watch, atMs: monoMs, points })
     return points
   }
 
   /** Caches a result and evicts the oldest entries. Failures are removed, so that the next request retries. */
-  #keep(key: string, kept: Kept): void {
-    this.#kept.delete(key)
-    this.#kept.set(key, kept)
-    for (const oldest of this.#kept.keys()) {
-      if (this.#kept.size <= MAX_KEPT) break
-      this.#kept.delete(oldest)
+  #store(key: string, kept: CacheEntry): void {
+    this.#cache.delete(key)
+    this.#cache.set(key, kept)
+    for (const oldest of this.#cache.keys()) {
+      if (this.#cache.size <= MAX_CACHE_ENTRIES) break
+      this.#cache.delete(oldest)
     }
     const forget = () => {
-      if (this.#kept.get(key) === kept) this.#kept.delete(key)
+      if (this.#cache.get(key) === kept) this.#cache.delete(key)
     }
     void kept.points.then((outcome) => outcome.ok || forget(), forget)
   }

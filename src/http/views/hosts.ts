@@ -1,18 +1,18 @@
 import type { Outlet } from '../../api/power.ts'
 import type { Host, HostReport, Probe } from '../../api/status.ts'
-import { outletDoubts } from '../../core/power/outlet-doubts.ts'
+import { outletConflicts } from '../../core/power/outlet-doubts.ts'
 import { derived } from '../../core/state/derived.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'
 import { type At, elapsedMs, reached } from '../../core/time.ts'
 import type { Daemon, Explanation, ProbeStat } from '../../ports/daemon.ts'
-import { futureOf, maybe, pastOf } from './moments.ts'
+import { futureOf, mapDefined, pastOf } from './moments.ts'
 import { operationsOf, outletsOf, requestOf } from './power.ts'
 
 const DAY_MS = 86_400_000
 
 /** The data that all views in one response share, so that each part is computed once. */
-export type Look = {
+export type ViewContext = {
   readonly state: State
   readonly now: At
   readonly outlets: readonly Outlet[]
@@ -20,7 +20,7 @@ export type Look = {
   readonly stats: ReadonlyMap<string, ProbeStat>
 }
 
-export function lookAt(daemon: Daemon): Look {
+export function createViewContext(daemon: Daemon): ViewContext {
   const state = daemon.state()
   const now = daemon.now()
   const outlets = outletsOf(state, now)
@@ -37,7 +37,7 @@ export function statKey(of: ProbeStat['of'], target: string, probe: string): str
   return `${of}\n${target}\n${probe}`
 }
 
-export function hostOf(policy: HostPolicy, explanation: Explanation | undefined, look: Look): Host {
+export function hostOf(policy: HostPolicy, explanation: Explanation | undefined, look: ViewContext): Host {
   const { state, now } = look
   const known = state.hostsNow[policy.name]
   const record = state.hosts[policy.name]
@@ -47,43 +47,43 @@ export function hostOf(policy: HostPolicy, explanation: Explanation | undefined,
     address: policy.address,
     cluster: policy.cluster,
     verdict: known?.verdict ?? 'unknown',
-    since: maybe(known?.verdictSince, (at) => pastOf(at, now)),
+    since: mapDefined(known?.verdictSince, (at) => pastOf(at, now)),
     failures: known?.failures ?? 0,
     failureThreshold: state.policy.failureThreshold,
-    lastLife: maybe(known?.lastLifeAt, (at) => pastOf(at, now)),
+    lastLife: mapDefined(known?.lastLifeAt, (at) => pastOf(at, now)),
     probes: policy.channels.map((probe) => probeOf(policy.name, probe, look)),
-    outage: maybe(record?.outage, (outage) => ({
+    outage: mapDefined(record?.outage, (outage) => ({
       id: outage.id,
       started: pastOf(outage.startedAt, now),
       cycles: outage.cycles,
       wouldCycles: outage.wouldCycles,
-      recovered: maybe(outage.recoveredAt, (at) => pastOf(at, now)),
+      recovered: mapDefined(outage.recoveredAt, (at) => pastOf(at, now)),
     })),
     maxCycles: state.policy.maxCyclesPerOutage,
     cyclesInDay: (record?.cycleTimes ?? []).filter((at) => elapsedMs(at, now) < DAY_MS).length,
-    lockout: maybe(record?.lockout, ({ at, sentence }) => ({ since: pastOf(at, now), sentence })),
-    bootGraceUntil: maybe(record?.bootGraceUntil, (at) => (reached(at, now) ? undefined : futureOf(at, now))),
+    lockout: mapDefined(record?.lockout, ({ at, sentence }) => ({ since: pastOf(at, now), sentence })),
+    bootGraceUntil: mapDefined(record?.bootGraceUntil, (at) => (reached(at, now) ? undefined : futureOf(at, now))),
     mapping: {
-      verifying: maybe(record?.verifying, ({ until }) => futureOf(until, now)),
-      verified: maybe(record?.mappingVerifiedAt, (at) => pastOf(at, now)),
-      proven: maybe(record?.provenOutlets, (keys) => keys.map((key) => key.replace(/\/$/, ''))),
+      verifying: mapDefined(record?.verifying, ({ until }) => futureOf(until, now)),
+      verified: mapDefined(record?.mappingVerifiedAt, (at) => pastOf(at, now)),
+      proven: mapDefined(record?.provenOutlets, (keys) => keys.map((key) => key.replace(/\/$/, ''))),
       doubts: doubtsOf(state, policy),
-      suspect: maybe(record?.mappingSuspect, ({ at, sentence }) => ({ since: pastOf(at, now), sentence })),
+      suspect: mapDefined(record?.mappingSuspect, ({ at, sentence }) => ({ since: pastOf(at, now), sentence })),
     },
     runsHere: policy.runsHere,
     watchedOnly: policy.levels.length === 0,
     outlets: [...outlets],
     holds: (known?.refusals ?? []).map(({ code, sentence }) => ({ code, sentence })),
-    heldSince: maybe(known?.refusedSince, (at) => pastOf(at, now)),
-    next: maybe(explanation, ({ next }) => ({
+    heldSince: mapDefined(known?.refusedSince, (at) => pastOf(at, now)),
+    next: mapDefined(explanation, ({ next }) => ({
       sentence: next.sentence,
-      due: maybe(next.at, (at) => futureOf(at, now)),
+      due: mapDefined(next.at, (at) => futureOf(at, now)),
     })),
   }
 }
 
 function doubtsOf(state: State, host: HostPolicy) {
-  const doubts = outletDoubts(state, host).map(({ code, sentence }) => ({ code, sentence }))
+  const doubts = outletConflicts(state, host).map(({ code, sentence }) => ({ code, sentence }))
   return doubts.length === 0 ? undefined : doubts
 }
 
@@ -95,7 +95,7 @@ const targetsIn = derived(
  * Reports whether a host is healthy with nothing pending. Such hosts are not explained, because evaluating every guard
  * against the whole cluster is too slow for thousands of hosts.
  */
-export function isHealthy(host: string, { state }: Look): boolean {
+export function isHealthy(host: string, { state }: ViewContext): boolean {
   const known = state.hostsNow[host]
   return (
     known?.verdict === 'up' &&
@@ -105,7 +105,7 @@ export function isHealthy(host: string, { state }: Look): boolean {
   )
 }
 
-function probeOf(host: string, probe: HostPolicy['channels'][number], look: Look): Probe {
+function probeOf(host: string, probe: HostPolicy['channels'][number], look: ViewContext): Probe {
   const evidence = look.state.hostsNow[host]?.latest[probe.name]
   const stat = look.stats.get(statKey('host', host, probe.name))
   return {
@@ -115,14 +115,14 @@ function probeOf(host: string, probe: HostPolicy['channels'][number], look: Look
     says: evidence?.says,
     detail: evidence?.detail,
     noSuchName: evidence?.noSuchName,
-    asked: maybe(evidence?.sentAt, (at) => pastOf(at, look.now)),
+    asked: mapDefined(evidence?.sentAt, (at) => pastOf(at, look.now)),
     durationMs: stat?.last?.durationMs,
   }
 }
 
 /** Returns the report on a host, or undefined if the host is not monitored. */
 export function hostReportOf(daemon: Daemon, name: string): HostReport | undefined {
-  const look = lookAt(daemon)
+  const look = createViewContext(daemon)
   const policy = look.state.policy.hosts.find((host) => host.name === name)
   if (policy === undefined) return undefined
   const explanation = daemon.explain(name)

@@ -2,13 +2,13 @@ import type { Pair } from '../../api/pair.ts'
 import type { Trouble } from '../../api/values.ts'
 import type { At } from '../../core/time.ts'
 import type { PairStatus } from '../../ports/pair.ts'
-import { maybe, pastOf } from './moments.ts'
+import { mapDefined, pastOf } from './moments.ts'
 
 export function pairOf({ name, role, leader, trouble, instances }: PairStatus, now: At): Pair {
   return {
     name,
     role,
-    leader: leader && { ...leader, since: maybe(leader.since, (at) => pastOf(at, now)) },
+    leader: leader && { ...leader, since: mapDefined(leader.since, (at) => pastOf(at, now)) },
     etcdError: trouble,
     instances: instances.map(({ heardAt, sightings, problems, differences, ...instance }) => {
       const seen = Object.values(sightings)

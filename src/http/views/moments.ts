@@ -37,6 +37,6 @@ export function wallFuture(wallMs: number, now: At): Future {
 }
 
 /** Applies `make` to an optional value, and passes undefined through. */
-export function maybe<From, To>(value: From | undefined, make: (value: From) => To): To | undefined {
+export function mapDefined<From, To>(value: From | undefined, make: (value: From) => To): To | undefined {
   return value === undefined ? undefined : make(value)
 }

@@ -5,17 +5,17 @@ import type { DevicePolicy, HostPolicy } from '../../core/state/policy.ts'
 import { policyIndex } from '../../core/state/policy-index.ts'
 import type { State } from '../../core/state/types.ts'
 import { type At, later } from '../../core/time.ts'
-import { futureOf, leftMs, maybe, pastOf } from './moments.ts'
+import { futureOf, leftMs, mapDefined, pastOf } from './moments.ts'
 
 /** Most outlet names are plain numbers, which are compared without loading collation data. */
 const byNumber = (one: string, other: string) =>
   Number(one) - Number(other) || one.localeCompare(other, 'en', { numeric: true })
 
-type Feeding = { readonly host: HostPolicy; readonly level: number }
+type PoweredHost = { readonly host: HostPolicy; readonly level: number }
 
 /** Lists all outlets: those that are configured, those that power a host, and those that the device reports. */
 export function outletsOf(state: State, now: At): Outlet[] {
-  const feeding = feedingOf(state)
+  const feeding = hostsByOutlet(state)
   const outlets: Outlet[] = []
   for (const device of state.policy.devices) {
     for (const outlet of outletNames(device, state)) {
@@ -25,8 +25,8 @@ export function outletsOf(state: State, now: At): Outlet[] {
   return outlets
 }
 
-function feedingOf(state: State): Map<string, Feeding> {
-  const feeding = new Map<string, Feeding>()
+function hostsByOutlet(state: State): Map<string, PoweredHost> {
+  const feeding = new Map<string, PoweredHost>()
   for (const host of state.policy.hosts) {
     host.levels.forEach((refs, level) => {
       for (const ref of refs) feeding.set(outletKey(ref), { host, level })
@@ -52,7 +52,7 @@ function outletNames(device: DevicePolicy, state: State): string[] {
   return [...names].sort(byNumber)
 }
 
-function outletOf(device: DevicePolicy, name: string, feeds: Feeding | undefined, state: State, now: At): Outlet {
+function outletOf(device: DevicePolicy, name: string, feeds: PoweredHost | undefined, state: State, now: At): Outlet {
   const ref = { device: device.name, outlet: name }
   const key = outletKey(ref)
   const policy = policyIndex(state.policy).outlet(ref)
@@ -75,15 +75,15 @@ function outletOf(device: DevicePolicy, name: string, feeds: Feeding | undefined
     maxWatts,
     overLimit: watts !== undefined && maxWatts !== undefined && watts > maxWatts,
     protected: policy?.protected === true,
-    read: maybe(reading, (known) => pastOf(known.at, now)),
+    read: mapDefined(reading, (known) => pastOf(known.at, now)),
     offByUs: legs.some(({ owed }) => owed),
-    deviceTimer: maybe(
+    deviceTimer: mapDefined(
       legs.map(({ leg }) => armedTimer(leg)).find((at) => at !== undefined),
       (at) => futureOf(at, now),
     ),
-    offByPersonSince: maybe(record?.personOffSince, (at) => pastOf(at, now)),
-    tripped: maybe(record?.personOffSince, () => record?.tripped),
-    offOnPurpose: maybe(record?.offOnPurpose, ({ by, at }) => ({ by, since: pastOf(at, now) })),
+    offByPersonSince: mapDefined(record?.personOffSince, (at) => pastOf(at, now)),
+    tripped: mapDefined(record?.personOffSince, () => record?.tripped),
+    offOnPurpose: mapDefined(record?.offOnPurpose, ({ by, at }) => ({ by, since: pastOf(at, now) })),
   }
 }
 
@@ -96,10 +96,10 @@ export function devicesOf(state: State, now: At): Device[] {
       name,
       driver,
       reachable: known?.reachable ?? null,
-      since: maybe(known?.since, (at) => pastOf(at, now)),
+      since: mapDefined(known?.since, (at) => pastOf(at, now)),
       failures: known?.failures ?? 0,
       identityOk: known?.identityOk,
-      pinned: maybe(pin, ({ deviceId, model, at }) => ({ deviceId, model, since: pastOf(at, now) })),
+      pinned: mapDefined(pin, ({ deviceId, model, at }) => ({ deviceId, model, since: pastOf(at, now) })),
       lastError: known?.lastError,
       faults:
         faults.length === 0
@@ -130,8 +130,8 @@ export function operationOf(operation: PowerOperation, now: At): Operation {
     basis: [...operation.basis],
     created: pastOf(operation.createdAt, now),
     holdMs: operation.holdMs,
-    holdEnds: maybe(holdEnd(operation, now), (at) => futureOf(at, now)),
-    mustBeOnBy: maybe(operation.mustBeOnBy, (at) => futureOf(at, now)),
+    holdEnds: mapDefined(holdEnd(operation, now), (at) => futureOf(at, now)),
+    mustBeOnBy: mapDefined(operation.mustBeOnBy, (at) => futureOf(at, now)),
     aborted: operation.aborted,
     verifiesMapping: operation.verifiesMapping === true,
     legs: operation.legs.map((leg) => ({
@@ -142,7 +142,7 @@ export function operationOf(operation: PowerOperation, now: At): Operation {
       state: leg.last?.state,
       watts: leg.last?.watts,
       owesOn: owesOn(operation, leg),
-      deviceTimer: maybe(armedTimer(leg), (at) => futureOf(at, now)),
+      deviceTimer: mapDefined(armedTimer(leg), (at) => futureOf(at, now)),
       lastError: leg.lastError,
     })),
   }
@@ -176,7 +176,7 @@ export function requestOf(request: PowerRequest, now: At): RequestView {
     goal: request.goal,
     blocks: [...request.blocks],
     made: pastOf(request.madeAt, now),
-    ends: maybe(end, (at) => futureOf(at, now)),
+    ends: mapDefined(end, (at) => futureOf(at, now)),
     renewed: until !== 'release' && 'renewedAt' in until,
   }
 }

@@ -1,7 +1,7 @@
 import type { Reboot, Reboots } from '../../api/reboots.ts'
 import type { At } from '../../core/time.ts'
 import type { KnownReboot, RebootsAnswer } from '../../ports/reboots.ts'
-import { maybe, wallPast } from './moments.ts'
+import { mapDefined, wallPast } from './moments.ts'
 
 export function rebootsOf({ cluster, node, host, reboots }: Extract<RebootsAnswer, { ok: true }>, now: At): Reboots {
   return { cluster, node, host, reboots: reboots.map((reboot) => rebootOf(reboot, now)) }
@@ -13,7 +13,7 @@ function rebootOf({ boot, bootId, atMs, lastLifeMs, verdict }: KnownReboot, now:
     boot,
     bootId,
     began: wallPast(atMs, now),
-    lastLife: maybe(lastLifeMs, (ms) => wallPast(ms, now)),
+    lastLife: mapDefined(lastLifeMs, (ms) => wallPast(ms, now)),
     cause,
     confidence,
     sentence,

@@ -1,15 +1,15 @@
 import type { Health, Host, Status } from '../../api/status.ts'
 import type { Trouble } from '../../api/values.ts'
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import { modeOf } from '../../core/state/initial.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { briefOf } from './alerts.ts'
-import { clusterOf, named, worstFirst } from './cluster.ts'
-import { clustersNow } from './cluster-models.ts'
+import { abbreviateNames, clusterOf, worstFirst } from './cluster.ts'
+import { currentClusters } from './cluster-models.ts'
 import { eventsOf } from './events.ts'
-import { hostOf, isHealthy, type Look, lookAt } from './hosts.ts'
+import { createViewContext, hostOf, isHealthy, type ViewContext } from './hosts.ts'
 import { pairOf, pairTroubles } from './instances.ts'
-import { isoOf, maybe, pastOf } from './moments.ts'
+import { isoOf, mapDefined, pastOf } from './moments.ts'
 import { devicesOf, operationsOf, requestOf } from './power.ts'
 import { upsOf } from './ups.ts'
 
@@ -17,7 +17,7 @@ import { upsOf } from './ups.ts'
 export const STATUS_EVENTS = 10
 
 export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status {
-  const look = lookAt(daemon)
+  const look = createViewContext(daemon)
   const { state, now } = look
   const round = state.roundNow.now
   const hosts = state.policy.hosts.map((host) =>
@@ -33,12 +33,12 @@ export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status
     round: {
       number: round?.round ?? 0,
       intervalMs: state.policy.intervalMs,
-      started: maybe(round?.at, (at) => pastOf(at, now)),
+      started: mapDefined(round?.at, (at) => pastOf(at, now)),
     },
     health: healthOf(daemon),
-    pair: maybe(daemon.pair?.status(), (pair) => pairOf(pair, now)),
+    pair: mapDefined(daemon.pair?.status(), (pair) => pairOf(pair, now)),
     referencesAnswer: round?.referencesAnswer ?? null,
-    selfIsolated: maybe(round?.isolatedSince, (at) => pastOf(at, now)),
+    selfIsolated: mapDefined(round?.isolatedSince, (at) => pastOf(at, now)),
     storms: Object.entries(round?.storms ?? {}).map(([cluster, at]) => ({ cluster, since: pastOf(at, now) })),
     brokenProbes: [...(round?.brokenChannels ?? [])],
     troubles: siteTroubles(daemon, hosts, look),
@@ -52,7 +52,7 @@ export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status
   }
 }
 
-function referencesOf(look: Look): Status['references'] {
+function referencesOf(look: ViewContext): Status['references'] {
   return look.state.policy.references.map(({ name, address, channels }) => {
     const seen = channels.map((probe) => ({
       probe,
@@ -68,7 +68,7 @@ function referencesOf(look: Look): Status['references'] {
         proves: 'none' as const,
         says: last?.says,
         detail: last?.detail,
-        asked: maybe(last?.at, (at) => pastOf(at, look.now)),
+        asked: mapDefined(last?.at, (at) => pastOf(at, look.now)),
         durationMs: last?.durationMs,
       })),
     }
@@ -81,9 +81,9 @@ export function healthOf(daemon: Daemon): Health {
   return {
     ...rest,
     reasons: [...reasons],
-    lastRound: maybe(lastRoundAt, (at) => pastOf(at, now)),
+    lastRound: mapDefined(lastRoundAt, (at) => pastOf(at, now)),
     storeWritable: storeWritable(daemon),
-    proved: maybe(daemon.proof?.(), (proof) => ({ healthy: proof.well, reasons: [...proof.reasons] })),
+    proved: mapDefined(daemon.proof?.(), (proof) => ({ healthy: proof.well, reasons: [...proof.reasons] })),
     alerting: alertingBrief(daemon),
   }
 }
@@ -94,7 +94,7 @@ export function healthOf(daemon: Daemon): Health {
  */
 function alertingBrief(daemon: Daemon): Health['alerting'] {
   try {
-    return maybe(daemon.alerting, (alerting) => briefOf(alerting.status(), daemon.now()))
+    return mapDefined(daemon.alerting, (alerting) => briefOf(alerting.status(), daemon.now()))
   } catch {
     return undefined
   }
@@ -108,45 +108,47 @@ export function storeWritable(daemon: Daemon): boolean {
 /**
  * Lists the problems with hosts, power and clusters. The most severe comes first, so that it can serve as a headline.
  */
-function siteTroubles(daemon: Daemon, hosts: readonly Host[], look: Look): Trouble[] {
+function siteTroubles(daemon: Daemon, hosts: readonly Host[], look: ViewContext): Trouble[] {
   const down = hosts.filter(({ verdict }) => verdict === 'down').map(({ name }) => name)
   return worstFirst([
     ...hostTroubles(hosts, down, look),
     ...powerTroubles(look),
-    ...inClusters(daemon, down),
-    ...(maybe(daemon.pair?.status(), pairTroubles) ?? []),
+    ...clusterProblems(daemon, down),
+    ...(mapDefined(daemon.pair?.status(), pairTroubles) ?? []),
   ])
 }
 
-function hostTroubles(hosts: readonly Host[], down: readonly string[], { state }: Look): Trouble[] {
+function hostTroubles(hosts: readonly Host[], down: readonly string[], { state }: ViewContext): Trouble[] {
   const wedged = hosts.filter(({ verdict }) => verdict === 'wedged').map(({ name }) => name)
   const unknown = hosts.filter(({ verdict }) => verdict === 'unknown').map(({ name }) => name)
   const is = (names: readonly string[]) => (names.length === 1 ? 'is' : 'are')
   const hasLooked = (state.roundNow.now?.round ?? 0) > 0
   return [
-    ...(down.length === 0 ? [] : [{ severity: 'critical' as const, sentence: `${named(down)} ${is(down)} down.` }]),
+    ...(down.length === 0
+      ? []
+      : [{ severity: 'critical' as const, sentence: `${abbreviateNames(down)} ${is(down)} down.` }]),
     ...(wedged.length === 0
       ? []
       : [
           {
             severity: 'critical' as const,
-            sentence: `${named(wedged)} ${is(wedged)} wedged: only the kernel responds.`,
+            sentence: `${abbreviateNames(wedged)} ${is(wedged)} wedged: only the kernel responds.`,
           },
         ]),
     ...(unknown.length === 0 || !hasLooked
       ? []
-      : [{ severity: 'warning' as const, sentence: `The state of ${named(unknown)} is unknown.` }]),
+      : [{ severity: 'warning' as const, sentence: `The state of ${abbreviateNames(unknown)} is unknown.` }]),
   ]
 }
 
-function powerTroubles({ state, now }: Look): Trouble[] {
+function powerTroubles({ state, now }: ViewContext): Trouble[] {
   const { configured, units, outage } = upsOf(state, now)
   if (!configured) return []
   const onBattery = units.flatMap(({ name, supply, chargePercent, runtimeMs }): Trouble[] => {
     if (supply !== 'battery') return []
     const facts = [
       ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} %`]),
-      ...(runtimeMs === undefined ? [] : [`${spell(runtimeMs)} left`]),
+      ...(runtimeMs === undefined ? [] : [`${durationText(runtimeMs)} left`]),
     ]
     return [
       { severity: 'critical', sentence: `On battery: ${name}${facts.length === 0 ? '' : `, ${facts.join(', ')}`}.` },
@@ -162,15 +164,15 @@ function powerTroubles({ state, now }: Look): Trouble[] {
       : [
           {
             severity: 'warning' as const,
-            sentence: `It is unknown whether UPS ${named(unheard)} is on mains or on battery.`,
+            sentence: `It is unknown whether UPS ${abbreviateNames(unheard)} is on mains or on battery.`,
           },
         ]),
   ]
 }
 
 /** Lists the problems of all clusters. A host that is already reported as down is not reported again as offline. */
-function inClusters(daemon: Daemon, down: readonly string[]): Trouble[] {
-  const all = clustersNow(daemon)
+function clusterProblems(daemon: Daemon, down: readonly string[]): Trouble[] {
+  const all = currentClusters(daemon)
   return all.flatMap(({ model }) => {
     const known = new Set(down.map((name) => `${name} is offline in cluster ${model.cluster}.`))
     const news = (clusterOf(model).troubles ?? []).filter(({ sentence }) => !known.has(sentence))

@@ -1,22 +1,22 @@
-import type { HostUpdateAnswer, UpdateRunAnswer, Updates } from '../../api/updates.ts'
-import { currentHost, hasStopped, leftovers } from '../../core/queries/live-update.ts'
+import type { HostUpdateResponse, UpdateRunResponse, Updates } from '../../api/updates.ts'
+import { changesToUndo, currentHost, hasStopped } from '../../core/queries/live-update.ts'
 import type { HostUpdate, UpdateRun } from '../../core/state/features/updates.ts'
 import type { State } from '../../core/state/types.ts'
 import { type At, elapsedMs, later } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { futureOf, maybe, pastOf } from './moments.ts'
+import { futureOf, mapDefined, pastOf } from './moments.ts'
 
 export function updatesOf(daemon: Daemon, now: At): Updates {
   const state = daemon.state()
   const opensInMs = daemon.updates?.()?.windowOpensInMs() ?? 0
   return {
-    schedule: maybe(state.policy.updates, ({ hosts, automatic, windows }) => ({
+    schedule: mapDefined(state.policy.updates, ({ hosts, automatic, windows }) => ({
       hosts,
       automatic,
       windows: windows.map(({ text }) => text),
       opens: opensInMs > 0 ? futureOf(later(now, opensInMs), now) : undefined,
     })),
-    run: maybe(newestRuns(state)[0], (run) => updateRunOf(state, run, now)),
+    run: mapDefined(newestRuns(state)[0], (run) => updateRunOf(state, run, now)),
   }
 }
 
@@ -26,7 +26,7 @@ export function newestRuns(state: State): UpdateRun[] {
   return Object.values(state.updateRuns).sort((a, b) => endMs(b) - endMs(a))
 }
 
-export function runStateOf(run: UpdateRun): UpdateRunAnswer['state'] {
+export function runStateOf(run: UpdateRun): UpdateRunResponse['state'] {
   if (run.ended !== undefined) return run.abortedBy === undefined ? 'finished' : 'aborted'
   if (run.paused !== undefined) return hasStopped(run) ? 'stopped' : 'paused'
   if (run.abortedBy !== undefined) return 'aborting'
@@ -34,7 +34,7 @@ export function runStateOf(run: UpdateRun): UpdateRunAnswer['state'] {
   return run.waiting !== undefined && currentHost(run)?.startedAt === undefined ? 'waiting' : 'running'
 }
 
-export function updateRunOf({ policy }: State, run: UpdateRun, now: At): UpdateRunAnswer {
+export function updateRunOf({ policy }: State, run: UpdateRun, now: At): UpdateRunResponse {
   const { id, by, securityOnly, ended } = run
   const state = runStateOf(run)
   const held = ended === undefined ? (run.paused ?? run.waiting) : undefined
@@ -43,17 +43,17 @@ export function updateRunOf({ policy }: State, run: UpdateRun, now: At): UpdateR
     by,
     state,
     code: held?.code,
-    sentence: (ended ?? held)?.sentence ?? doing(run),
+    sentence: (ended ?? held)?.sentence ?? describeActivity(run),
     securityOnly,
     started: pastOf(run.startedAt, now),
-    ended: maybe(ended, ({ at }) => pastOf(at, now)),
+    ended: mapDefined(ended, ({ at }) => pastOf(at, now)),
     leftMs: state === 'running' ? leftMsOf(run, policy.updates?.canary?.host, now) : undefined,
-    leftovers: ended === undefined ? leftovers(run) : [],
+    leftovers: ended === undefined ? changesToUndo(run) : [],
     hosts: run.hosts.map((host) => hostUpdateOf(host, now)),
   }
 }
 
-function doing(run: UpdateRun): string {
+function describeActivity(run: UpdateRun): string {
   const { lastAction, surveyed } = run
   if (!surveyed) return 'Checking all hosts before changing any.'
   const host = currentHost(run)
@@ -79,7 +79,7 @@ function tookMs({ startedAt, finishedAt }: HostUpdate): number | undefined {
   return startedAt && finishedAt && elapsedMs(startedAt, finishedAt)
 }
 
-function hostUpdateOf(update: HostUpdate, now: At): HostUpdateAnswer {
+function hostUpdateOf(update: HostUpdate, now: At): HostUpdateResponse {
   const { host, step, since, result, work, guests, notes } = update
   return {
     host,

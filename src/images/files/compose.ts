@@ -1,6 +1,6 @@
 import { dirname, join, resolve } from 'node:path'
 import { parseEnv } from 'node:util'
-import { expand, type Use, unsetIn, useOf } from './use.ts'
+import { expand, type ImageUse, unsetVariables, useOf } from './use.ts'
 
 export type Service = {
   readonly name: string
@@ -23,7 +23,7 @@ const MAX_DEPTH = 8
 export function imagesInCompose(
   files: ReadonlyMap<string, Compose>,
   read: (path: string) => string,
-): Map<string, Use[]> {
+): Map<string, ImageUse[]> {
   const users = new Map<string, { path: string; envFiles: readonly string[] }[]>()
   for (const [path, { includes, services }] of files) {
     const extended = services.flatMap(({ base }) => (base?.file ? [{ path: base.file, envFiles: [] }] : []))
@@ -68,12 +68,12 @@ export function imagesInCompose(
       isLocal(other.path, other.service) || (!/\.override\./.test(path) && ![image, ''].includes(other.service.image))
     return others.some(replaces) ? 'another Compose file in its folder builds or replaces it' : undefined
   }
-  const usesOf = (path: string, service: Service): Use[] => {
+  const usesOf = (path: string, service: Service): ImageUse[] => {
     const skip = built.has(service.image) ? 'is built locally' : undefined
     const uses = environmentsOf(path).map((variables) => ({
       ...useOf(expand(service.image, variables), service.line, skip),
       doubt: doubtOf(path, service),
-      defaulted: unsetIn(service.image, variables),
+      defaulted: unsetVariables(service.image, variables),
     }))
     return [...new Map(uses.map((use) => [use.text, use])).values()]
   }

@@ -1,17 +1,17 @@
-import { expand, type Use, unsetIn, useOf } from './use.ts'
+import { expand, type ImageUse, unsetVariables, useOf } from './use.ts'
 
 type Instruction = { readonly name: string; readonly words: readonly string[]; readonly line: number }
 
 /** Returns the images used by `FROM`, `COPY --from` and `RUN --mount`, excluding the file's own stages. */
-export function imagesInDockerfile(text: string): Use[] {
+export function imagesInDockerfile(text: string): ImageUse[] {
   const instructions = instructionsOf(text)
   const defaults = new Map<string, string>()
   const stages = new Set(['scratch'])
-  const bases: Use[] = []
-  const copied: Use[] = []
+  const bases: ImageUse[] = []
+  const copied: ImageUse[] = []
   const nested = new Map<string, string[]>()
   const argumentsOf = (written: string) => [
-    ...new Set(unsetIn(written).flatMap((key) => [key, ...(nested.get(key) ?? [])])),
+    ...new Set(unsetVariables(written).flatMap((key) => [key, ...(nested.get(key) ?? [])])),
   ]
   let hasBegun = false
   for (const { name, words, line } of instructions) {

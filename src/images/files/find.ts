@@ -2,17 +2,17 @@ import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { decodeText } from '../../config/saved-text.ts'
 import type { Remark } from '../../core/images/types.ts'
-import { readWithin } from '../../process/read-within.ts'
-import { joined, split } from '../reference.ts'
+import { readFileBounded } from '../../process/read-within.ts'
+import { joinReference, splitReference } from '../reference.ts'
 import { imagesInCompose } from './compose.ts'
 import { imagesInDockerfile } from './dockerfile.ts'
 import { type Mentions, mentionsIn } from './mentions.ts'
-import { type Use, useOf } from './use.ts'
+import { type ImageUse, useOf } from './use.ts'
 import { imagesInYaml, KUSTOMIZATION, type YamlImages } from './yaml.ts'
 
 /** A file or folder to search, with the name to show in messages. */
-export type Source = { readonly path: string; readonly name: string }
-export type Found = Use & { readonly file: string }
+export type ImageSource = { readonly path: string; readonly name: string }
+export type FoundImage = ImageUse & { readonly file: string }
 
 export const MAX_FILE_BYTES = 8 * 1024 * 1024
 const YAML = /\.ya?ml$/i
@@ -21,19 +21,19 @@ const NOT_A_DOCKERFILE = /\.(?:dockerignore|md|ya?ml)$/
 const NOT_SEARCHED = new Set(['.git', '.cache', '.terraform', '.venv', 'node_modules'])
 
 /** Matches files that may mention images but are only scanned for words, not parsed. */
-const OTHER =
+const SCANNED_FILE =
   /\.(?:json|jsonc|jsonnet|libsonnet|cue|toml|tf|tfvars|hcl|nomad|nix|sh|bash|mk|env|container|image|service|j2|jinja2?|tpl|tmpl|gotmpl|template|bu)$|^\.env|^(?:Make|Jenkins|Tilt|Earth|[Jj]ust)file$/
 /** Matches the `image:` templates that pull exactly the image named in the chart's values. */
 const PLAIN_TEMPLATE =
   /^(?:\{\{\.Values[\w.]*\.registry\}\}\/)?\{\{\.Values[\w.]*\.(?:repository|image)\}\}(?::\{\{(?:default\.Chart\.AppVersion)?\.Values[\w.]*\.(?:tag|imageTag)(?:\|default\.Chart\.AppVersion)?\}\})?$|^\w[^{]*$/
 
-type File = Source & YamlImages
+type File = ImageSource & YamlImages
 
 /** Returns every image reference in the sources. Symbolic links inside them are not followed. */
 export function findImages(
-  sources: readonly Source[],
+  sources: readonly ImageSource[],
   isIgnored: (name: string) => boolean,
-): { found: Found[]; unread: Remark[] } {
+): { found: FoundImage[]; unread: Remark[] } {
   const files = new Map<string, File>()
   const mentions = new Map<string, Mentions>()
   const unread: Remark[] = []
@@ -58,7 +58,7 @@ export function findImages(
       unread.push({ place: name, why })
     }
   }
-  const search = ({ path, name }: Source, isTemplate: boolean, isNamed = false) =>
+  const search = ({ path, name }: ImageSource, isTemplate: boolean, isNamed = false) =>
     attempt(name, () => {
       if (isIgnored(name)) return
       const [stats, base] = [statSync(path), basename(path)]
@@ -96,12 +96,16 @@ export function findImages(
     const file = files.get(path)
     if (file !== undefined) files.set(path, { ...file, uses: [...uses, ...file.uses] })
   }
-  const found = doubted(kustomized(files), files, mentions)
-  return { found: [...found, ...unchecked(found, files, mentions)], unread }
+  const found = markUncertain(applyKustomizations(files), files, mentions)
+  return { found: [...found, ...unrecognisedMentions(found, files, mentions)], unread }
 }
 
 /** Marks the references that another file may build, replace or expand with different variables. */
-function doubted(found: Found[], files: ReadonlyMap<string, File>, mentions: ReadonlyMap<string, Mentions>): Found[] {
+function markUncertain(
+  found: FoundImage[],
+  files: ReadonlyMap<string, File>,
+  mentions: ReadonlyMap<string, Mentions>,
+): FoundImage[] {
   const setters = new Map<string, string[]>()
   const suppliers = new Map<string, string>()
   for (const [file, { variables, supplied }] of mentions) {
@@ -111,7 +115,7 @@ function doubted(found: Found[], files: ReadonlyMap<string, File>, mentions: Rea
   for (const { name: file, replaced = [] } of files.values()) for (const name of replaced) suppliers.set(name, file)
   const built = new Set(found.filter(({ skip }) => skip === 'is built locally').map(({ text }) => text))
   return found.map((use) => {
-    const supplier = suppliers.get(split(use.text).name)
+    const supplier = suppliers.get(splitReference(use.text).name)
     const doubts = [
       use.doubt,
       supplier && `${supplier} builds or replaces it`,
@@ -126,14 +130,18 @@ function doubted(found: Found[], files: ReadonlyMap<string, File>, mentions: Rea
 }
 
 /** Returns the words that look like image references but were not recognised by any parser. */
-function unchecked(found: Found[], files: ReadonlyMap<string, File>, mentions: ReadonlyMap<string, Mentions>): Found[] {
+function unrecognisedMentions(
+  found: FoundImage[],
+  files: ReadonlyMap<string, File>,
+  mentions: ReadonlyMap<string, Mentions>,
+): FoundImage[] {
   const checked = new Set(found.map(({ text }) => text))
   const parsed = new Map([...files.values()].map((file) => [file.name, file]))
   return [...mentions].flatMap(([file, { uses }]) => {
     const { uses: own = [], kustomization } = parsed.get(file) ?? {}
     const byLine = Map.groupBy(own, ({ line }) => line)
     const overrides = new Set(kustomization?.overrides.flatMap(({ name, newName }) => [name, newName]))
-    const isKnown = ({ text, line }: Use) =>
+    const isKnown = ({ text, line }: ImageUse) =>
       checked.has(text) ||
       overrides.has(text) ||
       byLine.get(line)?.some((use) => text.includes('$') || use.text.includes(text))
@@ -144,7 +152,7 @@ function unchecked(found: Found[], files: ReadonlyMap<string, File>, mentions: R
 function entriesOf(folder: string): string[] {
   const entries = readdirSync(folder, { withFileTypes: true }).filter((entry) => {
     if (entry.isFile())
-      return [YAML, KUSTOMIZATION, OTHER].some((form) => form.test(entry.name)) || isDockerfile(entry.name)
+      return [YAML, KUSTOMIZATION, SCANNED_FILE].some((form) => form.test(entry.name)) || isDockerfile(entry.name)
     return entry.isDirectory() && !NOT_SEARCHED.has(entry.name)
   })
   return entries.map(({ name }) => name).sort()
@@ -159,14 +167,14 @@ function readYaml(path: string, text: string, read: (path: string) => string): R
   if (!/image|container|services|docker:|^include:/im.test(text) && !KUSTOMIZATION.test(name))
     return { ok: true, uses: [] }
   const beside = (other: string) => read(join(dirname(path), other))
-  return imagesInYaml({ name, text, beside, chartDoubt: () => chartDoubt(path, read) })
+  return imagesInYaml({ name, text, beside, chartDoubt: () => chartUncertainty(path, read) })
 }
 
 /**
  * Returns why a chart may not pull the image that its values name. Templates are not rendered, so the values are
  * trusted only if the templates use them unchanged.
  */
-function chartDoubt(path: string, read: (path: string) => string): string | undefined {
+function chartUncertainty(path: string, read: (path: string) => string): string | undefined {
   const folder = dirname(path)
   if (!existsSync(join(folder, 'Chart.yaml'))) return undefined
   if (existsSync(join(folder, '../../Chart.yaml'))) return 'the parent chart may replace it'
@@ -192,11 +200,11 @@ function textIfReadable(path: string): string {
 }
 
 function textOf(path: string): string {
-  return decodeText(readWithin(path, MAX_FILE_BYTES)).replace(/\r\n?/g, '\n')
+  return decodeText(readFileBounded(path, MAX_FILE_BYTES)).replace(/\r\n?/g, '\n')
 }
 
 /** Applies Kustomize overlays and returns only the final references, because a base often names a placeholder image. */
-function kustomized(files: ReadonlyMap<string, File>): Found[] {
+function applyKustomizations(files: ReadonlyMap<string, File>): FoundImage[] {
   const resourcesOf = ({ path, kustomization }: File) =>
     (kustomization?.resources ?? []).flatMap((resource) =>
       ['', 'kustomization.yaml', 'kustomization.yml', 'Kustomization'].flatMap(
@@ -208,8 +216,8 @@ function kustomized(files: ReadonlyMap<string, File>): Found[] {
   // A component changes the resources of the kustomization that lists it.
   const isImageComponent = ({ kustomization: each }: File) =>
     each?.resources.length === 0 && (each.overrides.length > 0 || each.setsImages || each.patches.length > 0)
-  const built = new Map<File, Found[]>()
-  const build = (file: File): Found[] => {
+  const built = new Map<File, FoundImage[]>()
+  const build = (file: File): FoundImage[] => {
     const known = built.get(file)
     if (known !== undefined) return known
     // Caching an empty result first breaks cycles.
@@ -224,7 +232,7 @@ function kustomized(files: ReadonlyMap<string, File>): Found[] {
     const inherited = resourcesOf(file).flatMap((resource) =>
       isPatched && !isImageComponent(resource) ? build(resource).map((use) => ({ ...use, doubt })) : build(resource),
     )
-    built.set(file, overridden([...new Set([...own, ...inherited, ...patches.flatMap(build)])], file))
+    built.set(file, applyImageOverrides([...new Set([...own, ...inherited, ...patches.flatMap(build)])], file))
     return build(file)
   }
   const included = new Set([...files.values()].flatMap((file) => [...resourcesOf(file), ...patchesOf(file)]))
@@ -233,14 +241,14 @@ function kustomized(files: ReadonlyMap<string, File>): Found[] {
   return [...new Set([...tops, ...inCycles])]
 }
 
-function overridden(found: Found[], { name: file, kustomization }: File): Found[] {
+function applyImageOverrides(found: FoundImage[], { name: file, kustomization }: File): FoundImage[] {
   return (kustomization?.overrides ?? []).reduce((uses, { name, newName, newTag, digest, line }) => {
     const change = (text: string) => {
-      const version = newTag || digest ? { tag: newTag, digest } : split(text)
-      return { ...useOf(joined({ ...version, name: newName || name }), line), file }
+      const version = newTag || digest ? { tag: newTag, digest } : splitReference(text)
+      return { ...useOf(joinReference({ ...version, name: newName || name }), line), file }
     }
-    const others = uses.filter(({ text }) => split(text).name !== name)
-    const matching = new Set(uses.map(({ text }) => text).filter((text) => split(text).name === name))
+    const others = uses.filter(({ text }) => splitReference(text).name !== name)
+    const matching = new Set(uses.map(({ text }) => text).filter((text) => splitReference(text).name === name))
     // An override that sets a version is checked even without a match, because it may apply to a remote base.
     return [...others, ...(newTag || digest ? [name] : [...matching]).map(change)]
   }, found)

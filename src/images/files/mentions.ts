@@ -1,10 +1,10 @@
-import { split } from '../reference.ts'
-import type { Use } from './use.ts'
+import { splitReference } from '../reference.ts'
+import type { ImageUse } from './use.ts'
 
 /** The result of scanning a file of any format for words that relate to images. */
 export type Mentions = {
   /** Words that look like image references. */
-  readonly uses: readonly Use[]
+  readonly uses: readonly ImageUse[]
   /** The variables that the file sets. They may override a default in another file. */
   readonly variables: readonly string[]
   /** The names of the images that the file builds or replaces. */
@@ -14,18 +14,18 @@ export type Mentions = {
 const WORD = /(?:\$?\{\{[^{}\n]{0,200}\}\}|\$\{[^{}\n]{0,200}\}|[^\s"'`,;=\\[\](){}])+/g
 const MAX_WORD_LENGTH = 400
 const QUALIFIED = /^(?:[\w-]+(?:\.[\w-]+)+(?::\d+)?|[\w-]+:\d+|localhost)\/[a-z0-9][\w./-]*:[\w${]|^[\w./:-]+@sha256:/
-const OF_KNOWN_REGISTRY = /^(?:docker\.io|ghcr\.io|quay\.io|lscr\.io|gcr\.io|registry\.k8s\.io)\/\w/
+const KNOWN_REGISTRY_PREFIX = /^(?:docker\.io|ghcr\.io|quay\.io|lscr\.io|gcr\.io|registry\.k8s\.io)\/\w/
 const TAGGED = /^[a-z][\w./-]*:[\w${][^/]*$/
 const NAMESPACED = /^\w[\w.:-]*\/\w[\w./:-]*$/
 const VERSIONED = /^[a-z][\w-]*\/[a-z][\w-]*:(?:v?\d[\w.-]*|latest)$/
-const USUAL_TAG = /:(?:v?\d|\$|latest|stable|edge|alpine|slim|main)/
+const COMMON_TAG = /:(?:v?\d|\$|latest|stable|edge|alpine|slim|main)/
 const FILE = /\.(?:png|jpe?g|gif|svg|webp|ico|qcow2|img|iso|raw|gz|xz|zst)$/i
 const IMAGE_KEY = /image(?:[-_]?(?:name|ref|url|uri))?:?$|^(?:FROM|container:?)$/i
 const COMMAND = /\b(?:docker|podman|nerdctl|crictl)(?: container| image)? (?:run|pull|create)\b/
 const BUILDS = /\b(?:docker|podman|buildah|nerdctl)(?: buildx| image)? (?:build|bud|tag)\b|\bset image\b/
 
 export function mentionsIn(text: string): Mentions {
-  const uses: Use[] = []
+  const uses: ImageUse[] = []
   const supplied: string[] = []
   const isSkaffold = /^apiVersion: *skaffold/m.test(text)
   let command = ''
@@ -43,16 +43,16 @@ export function mentionsIn(text: string): Mentions {
       const isArgument =
         runs &&
         line[at - 1] !== '=' &&
-        USUAL_TAG.test(word) &&
+        COMMON_TAG.test(word) &&
         !/^(?:-[a-ce-hj-su-z]|--(?:volume|user|env|add-host|label|network))$/.test(before)
       const isImage =
-        [QUALIFIED, OF_KNOWN_REGISTRY, VERSIONED].some((form) => form.test(word)) ||
+        [QUALIFIED, KNOWN_REGISTRY_PREFIX, VERSIONED].some((form) => form.test(word)) ||
         ((isNamed || isArgument) && TAGGED.test(word)) ||
         ((isNamed || before === 'repository:') && NAMESPACED.test(word))
       if (isImage && !FILE.test(word) && !word.includes('ENC'))
         uses.push({ text: word, line: index + 1, skip: 'looks like an image, but is in a place that is not checked' })
       if ((builds && (isImage || /^(?:-t|--tag|image)$/.test(before))) || (isSkaffold && isNamed))
-        supplied.push(split(word).name)
+        supplied.push(splitReference(word).name)
       before = written
     }
   }

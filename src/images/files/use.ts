@@ -1,5 +1,5 @@
 /** An image reference as it appears in a file. */
-export type Use = {
+export type ImageUse = {
   readonly text: string
   readonly line: number
   /** Why the reference is not checked. The text completes a sentence that starts with the reference. */
@@ -32,7 +32,7 @@ export function expand(text: string, variables: Variables): string {
 }
 
 /** Returns the variables that `text` uses and `variables` lacks. */
-export function unsetIn(text: string, variables: Variables = new Map()): string[] {
+export function unsetVariables(text: string, variables: Variables = new Map()): string[] {
   return [...text.matchAll(/\$\{?(\w+)/g)].map(([, name = '']) => name).filter((name) => !variables.get(name))
 }
 
@@ -40,7 +40,7 @@ export function unsetIn(text: string, variables: Variables = new Map()): string[
 const PLACEHOLDER =
   /^(?:[A-Z_-]+|auto)(?::|$)|^ko:\/\/|<.*>|__[A-Z_]+__|%\w+%|@\w+@|#\{|:(?:[A-Z]+_)*(?:TAG|VERSION)$|placeholder|(?:replace|change)[-_]?me/
 
-export function useOf(text: string, line: number, skip?: string): Use {
+export function useOf(text: string, line: number, skip?: string): ImageUse {
   if (text.includes('ENC[')) return { text: 'The image', line, skip: 'is encrypted by SOPS' }
   if (!/[${]/.test(text) && (PLACEHOLDER.test(text) || /PLACEHOLDER|REPLACE|CHANGE/.test(text)))
     return { text, line, skip: skip ?? 'is a placeholder' }

@@ -1,8 +1,8 @@
 import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments, visit } from 'yaml'
 import type { Result } from '../../core/result.ts'
-import { joined, split } from '../reference.ts'
+import { joinReference, splitReference } from '../reference.ts'
 import type { Compose } from './compose.ts'
-import { type Use, useOf } from './use.ts'
+import { type ImageUse, useOf } from './use.ts'
 
 /** An entry of `images` in a kustomization, which rewrites the references with that name in the resources. */
 export type Override = Readonly<Record<'name' | 'newName' | 'newTag' | 'digest', string>> & { readonly line: number }
@@ -27,7 +27,7 @@ export type YamlFile = {
 export const KUSTOMIZATION = /^kustomization\.ya?ml$|^Kustomization$/
 
 /** These keys hold user-defined keys or describe fields, so an `image` key below them is not an image reference. */
-const NOT_IMAGES = new Set([
+const SKIPPED_KEYS = new Set([
   'metadata',
   'labels',
   'annotations',
@@ -44,7 +44,7 @@ const NOT_IMAGES = new Set([
 const MAX_MERGE_DEPTH = 4
 
 export type YamlImages = {
-  readonly uses: readonly Use[]
+  readonly uses: readonly ImageUse[]
   readonly kustomization?: Kustomization
   readonly compose?: Compose
   /** Names of images that Flux or Argo CD replaces. */
@@ -67,16 +67,16 @@ export function imagesInYaml(file: YamlFile): Result<YamlImages> {
   const uses = read.documents.flatMap((root) => {
     if (root.at('apiVersion').text && root.at('kind').text) {
       const isCustom = root.at('apiVersion').text.includes('.')
-      return inValues(root, { isChart: false, isCustom })
+      return imagesInValues(root, { isChart: false, isCustom })
     }
-    if (/values/i.test(file.name)) return inValues(root, chartOf(root, file))
-    return inWorkflow(root)
+    if (/values/i.test(file.name)) return imagesInValues(root, chartOf(root, file))
+    return imagesInWorkflow(root)
   })
   const isCompose = first !== undefined && !first.at('kind').text && !/values/i.test(file.name)
   const replaced = read.documents
     .flatMap((root) => [root.at('spec'), root.at('spec').at('source').at('kustomize')])
     .flatMap((each) => each.at('images').values())
-    .map((each) => split(each.at('name').text || each.text.replace(/=.*/, '')).name)
+    .map((each) => splitReference(each.at('name').text || each.text.replace(/=.*/, '')).name)
   return { ok: true, uses, replaced, compose: isCompose ? composeOf(first) : undefined }
 }
 
@@ -102,7 +102,7 @@ function composeOf(root: Value): Compose {
   return { services, includes }
 }
 
-function inWorkflow(root: Value): Use[] {
+function imagesInWorkflow(root: Value): ImageUse[] {
   const [jobs, action] = [root.at('jobs').values(), root.at('runs')]
   const containers = jobs.flatMap((job) => [job.at('container'), ...job.at('services').values()])
   const steps = [...jobs, action].flatMap((each) => each.at('steps').values())
@@ -137,28 +137,30 @@ function chartOf(values: Value, { name, beside, chartDoubt }: YamlFile): Default
 /**
  * Searches a whole object for images, because operators, Flux and Argo CD keep images and Helm values in custom fields.
  */
-function inValues(holder: Value, outer: Defaults, isList = false): Use[] {
+function imagesInValues(holder: Value, outer: Defaults, isList = false): ImageUse[] {
   const defaults = holder.at('enabled').isFalse ? { ...outer, doubt: 'its part of the chart is not enabled' } : outer
   return holder.entries().flatMap(([key, value]) => {
-    if (NOT_IMAGES.has(key)) return []
-    if (key === 'image' && value.text) return [inParts(value, holder, defaults)]
+    if (SKIPPED_KEYS.has(key)) return []
+    if (key === 'image' && value.text) return [imageFromParts(value, holder, defaults)]
     const [repository, tag] = [value.at('repository'), value.at('tag')]
     if ((isList || /image$/i.test(key)) && repository.text)
-      return [inParts(repository, value, { ...defaults, isChart: true })]
+      return [imageFromParts(repository, value, { ...defaults, isChart: true })]
     if (/image$/i.test(key) && tag.text && !value.at('image').text)
       return [useOf(`The tag ${tag.text}`, tag.line, 'belongs to an image that the chart names')]
     // An alias is skipped because its anchor is searched. The chart's version applies only to its main image.
     const isChart = defaults.isChart || key.startsWith('values')
     const isCustom = defaults.isCustom && !/containers$/i.test(key)
-    return value.isAlias ? [] : inValues(value, { ...defaults, tag: undefined, isChart, isCustom }, key === 'images')
+    return value.isAlias
+      ? []
+      : imagesInValues(value, { ...defaults, tag: undefined, isChart, isCustom }, key === 'images')
   })
 }
 
-function inParts(named: Value, parts: Value, defaults: Defaults): Use {
+function imageFromParts(named: Value, parts: Value, defaults: Defaults): ImageUse {
   if (parts.at('imagePullPolicy').text === 'Never') return useOf(named.text, named.line, 'is never pulled')
   // Policies such as Kyverno's use the same key for patterns that match images.
   if (/[*?]|^!/.test(named.text)) return useOf(named.text, named.line, 'is a pattern')
-  const written = split(named.text)
+  const written = splitReference(named.text)
   if (!defaults.isChart) {
     const isPartial = defaults.isCustom && !written.tag && !written.digest
     const doubt = isPartial ? 'an operator may complete it, or it is not a container image' : defaults.doubt
@@ -167,7 +169,7 @@ function inParts(named: Value, parts: Value, defaults: Defaults): Use {
   const registry = parts.at('registry').text && (defaults.registry || parts.at('registry').text)
   const digest = written.digest || parts.at('digest').text
   const tag = written.tag || parts.at('tag').text || parts.at('imageTag').text || (digest ? '' : defaults.tag)
-  const text = joined({ name: registry ? `${registry}/${written.name}` : written.name, tag, digest })
+  const text = joinReference({ name: registry ? `${registry}/${written.name}` : written.name, tag, digest })
   const isElsewhere = defaults.registry && !registry
   const doubt = defaults.doubt ?? (isElsewhere ? 'the chart has a global registry' : undefined)
   return { ...useOf(text, named.line, tag || digest ? undefined : 'gets its tag from the chart'), doubt }

@@ -29,9 +29,9 @@ export async function serveHost(
   web.on('clientError', (_error, socket) => socket.destroy())
   const https = await Listener.open(address, ports.https, (socket) => web.emit('connection', socket))
   web.on('request', (request, response) => {
-    if (!https.answers()) return
+    if (!https.isResponding()) return
     if (serveApi !== undefined && request.url?.startsWith('/api2/') === true) {
-      void serveApi(request, response, () => https.answers()).catch(() => response.destroy())
+      void serveApi(request, response, () => https.isResponding()).catch(() => response.destroy())
     } else {
       answerAsPveproxy(name, request, response)
     }

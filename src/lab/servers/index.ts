@@ -1,12 +1,12 @@
 export { LAB_CERTIFICATE } from './certificate.ts'
 export { SSH_BANNER } from './host-server.ts'
-export { GARBAGE, type Garbage, type Mishap, NO_FAULTS, type StripFaults } from './kasa/faults.ts'
+export { GARBAGE, type Garbage, NO_FAULTS, type RequestFault, type StripFaults } from './kasa/faults.ts'
 export type { StripPorts, StripServer, Transport } from './kasa/strip-server.ts'
 export { type Credentials, SETUP_CREDENTIALS } from './kasa/transports/klap-cipher.ts'
 export type { Query, Violation, ViolationCode } from './kasa/violations.ts'
 export { Lab } from './lab.ts'
-export { LabFault } from './lab-fault.ts'
-export { assignAddresses, LAB_CREDENTIALS, type LabOptions, type LabPorts, USUAL_PORTS } from './options.ts'
+export { LabError } from './lab-fault.ts'
+export { assignAddresses, DEFAULT_LAB_PORTS, LAB_CREDENTIALS, type LabOptions, type LabPorts } from './options.ts'
 export { NO_PVE_FAULTS, type PveFaults } from './pve/faults.ts'
 export {
   ALL_PRIVILEGES,

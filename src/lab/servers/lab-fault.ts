@@ -1,9 +1,9 @@
 /** Thrown if the lab cannot run, for example because a port is in use, a child process fails or addresses run out. */
-export class LabFault extends Error {
+export class LabError extends Error {
   override name = 'LabFault'
   readonly code: 'address-in-use' | 'cannot-listen' | 'cannot-hang' | 'bad-options'
 
-  constructor(code: LabFault['code'], sentence: string) {
+  constructor(code: LabError['code'], sentence: string) {
     super(sentence)
     this.code = code
   }

@@ -4,13 +4,13 @@ import {
   act,
   advanceTo,
   type Host,
-  lookAtGateway,
   nextDueMs,
+  simulateGatewayProbe,
   type World,
 } from '../world/index.ts'
 import type { StripServer } from './kasa/strip-server.ts'
 import type { LabClock } from './lab-clock.ts'
-import { LabFault } from './lab-fault.ts'
+import { LabError } from './lab-fault.ts'
 import type { Listener, ListenerMode } from './listener.ts'
 import type { PveApi } from './pve/pve-api.ts'
 import { describeLab, type LabServers, type LabState } from './state.ts'
@@ -20,7 +20,7 @@ import type { UpsdServer } from './upsd/upsd-server.ts'
 /** Waits are capped because `setTimeout` overflows at 31 bits. */
 const MAX_WAIT_MS = 60_000
 
-type OwnServers = LabServers & {
+type AllLabServers = LabServers & {
   readonly switches: ReadonlyMap<string, SwitchServer>
   readonly gateway: Listener
   readonly pve: PveApi
@@ -31,15 +31,15 @@ type OwnServers = LabServers & {
 export class Lab {
   readonly world: World
   readonly #clock: LabClock
-  readonly #servers: OwnServers
+  readonly #servers: AllLabServers
   #timer: NodeJS.Timeout | undefined
   #stopped = false
   #stopping: Promise<void> | undefined
-  #following: Promise<void> = Promise.resolve()
-  #faults: LabFault[] = []
+  #pendingSync: Promise<void> = Promise.resolve()
+  #faults: LabError[] = []
   readonly #watchers = new Set<() => void>()
 
-  constructor(world: World, clock: LabClock, servers: OwnServers) {
+  constructor(world: World, clock: LabClock, servers: AllLabServers) {
     this.world = world
     this.#clock = clock
     this.#servers = servers
@@ -60,10 +60,11 @@ export class Lab {
   /** Must be called after the world changes. It updates the sockets and sets a timer for the next event. */
   changed(): void {
     if (this.#stopped) return
-    const work = Promise.all([...this.#follow()]).then(() => {})
-    this.#following = Promise.all([this.#following, work.catch((error: unknown) => this.#noteFault(error))]).then(
-      () => {},
-    )
+    const work = Promise.all([...this.#syncSockets()]).then(() => {})
+    this.#pendingSync = Promise.all([
+      this.#pendingSync,
+      work.catch((error: unknown) => this.#recordSyncError(error)),
+    ]).then(() => {})
     this.#schedule()
     for (const watcher of this.#watchers) watcher()
   }
@@ -79,7 +80,7 @@ export class Lab {
 
   /** Resolves when all sockets match the simulated world. */
   async settled(): Promise<void> {
-    await this.#following
+    await this.#pendingSync
     const fault = this.#faults.shift()
     if (fault !== undefined) throw fault
   }
@@ -154,13 +155,13 @@ export class Lab {
     await Promise.all(servers.map((server) => server.stop()))
   }
 
-  *#follow(): Generator<Promise<void>> {
+  *#syncSockets(): Generator<Promise<void>> {
     const { hosts, strips, switches, gateway, upsd } = this.#servers
     for (const host of this.world.hosts) {
       const server = hosts.get(host.name)
       if (server !== undefined) yield server.set(hostMode(this.world, host))
     }
-    yield gateway.set(lookAtGateway(this.world).says === 'life' ? 'answering' : 'silent')
+    yield gateway.set(simulateGatewayProbe(this.world).says === 'life' ? 'answering' : 'silent')
     for (const strip of [...strips.values(), ...switches.values()]) yield strip.follow()
     if (upsd !== undefined) yield upsd.follow()
   }
@@ -176,8 +177,8 @@ export class Lab {
     }, waitMs)
   }
 
-  #noteFault(error: unknown): void {
-    if (!(error instanceof LabFault)) throw error
+  #recordSyncError(error: unknown): void {
+    if (!(error instanceof LabError)) throw error
     process.emitWarning(error.message)
     // A few errors are enough to show that the sockets cannot be updated.
     if (this.#faults.length < 10) this.#faults.push(error)

@@ -1,7 +1,7 @@
 import { createServer, type Server, type Socket } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
-import { LabFault } from './lab-fault.ts'
-import { LISTEN_BACKLOG, type Silence, silence } from './silence.ts'
+import { LabError } from './lab-fault.ts'
+import { type Blackhole, blackholePort, LISTEN_BACKLOG } from './silence.ts'
 
 /**
  * How a port behaves.
@@ -22,7 +22,7 @@ export class Listener {
   #port: number
   #mode: ListenerMode = 'answering'
   #server: Server | undefined
-  #silence: Silence | undefined
+  #silence: Blackhole | undefined
   #work: Promise<void> = Promise.resolve()
   readonly #sockets = new Set<Socket>()
   readonly #serve: (socket: Socket) => void
@@ -50,7 +50,7 @@ export class Listener {
   /**
    * Reports whether the port responds. Check this before each response, because it also applies to open connections.
    */
-  answers(): boolean {
+  isResponding(): boolean {
     return this.#mode === 'answering'
   }
 
@@ -81,7 +81,7 @@ export class Listener {
       if (this.#silence !== undefined) return
       const server = this.#server ?? (await this.#listen(LISTEN_TRIES))
       this.#server = undefined
-      this.#silence = await silence(server, this.address, this.#port)
+      this.#silence = await blackholePort(server, this.address, this.#port)
       return
     }
     await this.#silence?.end()
@@ -109,7 +109,7 @@ export class Listener {
       const inUse = error.code === 'EADDRINUSE'
       if (!inUse || attempt >= tries) {
         const sentence = `the lab cannot listen on ${this.address}:${this.#port} (${error.code ?? error.message})`
-        throw new LabFault(inUse ? 'address-in-use' : 'cannot-listen', sentence)
+        throw new LabError(inUse ? 'address-in-use' : 'cannot-listen', sentence)
       }
       await setTimeout(LISTEN_RETRY_MS)
     }
@@ -123,7 +123,7 @@ export class Listener {
     }
     this.#sockets.add(socket)
     socket.once('close', () => this.#sockets.delete(socket))
-    if (this.answers()) this.#serve(socket)
+    if (this.isResponding()) this.#serve(socket)
     else socket.resume()
   }
 

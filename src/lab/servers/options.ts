@@ -2,9 +2,9 @@ import type { WorldSpec } from '../world/index.ts'
 import type { KasaModel } from './kasa/models.ts'
 import type { Transport } from './kasa/strip-server.ts'
 import type { Credentials } from './kasa/transports/klap-cipher.ts'
-import { LabFault } from './lab-fault.ts'
+import { LabError } from './lab-fault.ts'
 import type { PveOptions } from './pve/options.ts'
-import type { Login, SwitchServer, SwitchSite } from './switches/switch-server.ts'
+import type { Login, SwitchEnvironment, SwitchServer } from './switches/switch-server.ts'
 
 export type LabPorts = {
   readonly https: number
@@ -17,7 +17,7 @@ export type LabPorts = {
 }
 
 /** The default ports. Unprivileged users cannot listen below 1024, so the strip uses 8080 instead of 80. */
-export const USUAL_PORTS: LabPorts = {
+export const DEFAULT_LAB_PORTS: LabPorts = {
   https: 8006,
   banner: 2222,
   gateway: 5300,
@@ -44,7 +44,7 @@ export type LabOptions = {
   readonly kasaModel?: KasaModel
   /** If set, this emulator serves the strips instead of the Kasa emulator. It listens on the `klap` port. */
   readonly switchServer?: new (
-    site: SwitchSite,
+    site: SwitchEnvironment,
     login: Login,
   ) => SwitchServer
   readonly transport?: Transport
@@ -57,28 +57,28 @@ export type LabOptions = {
   readonly realMs?: () => number
 }
 
-const FIRST = { gateway: 1, nas: 10, host: 105, strip: 205, upsd: 251 }
+const FIRST_OCTET = { gateway: 1, nas: 10, host: 105, strip: 205, upsd: 251 }
 
 /** Assigns a loopback address to each host and strip, to the gateway and to upsd. */
 export function assignAddresses(options: Pick<LabOptions, 'spec' | 'network' | 'addresses'>): Record<string, string> {
   const { spec, network = '127.77.0', addresses: given = {} } = options
   if (!/^127\.\d{1,3}\.\d{1,3}$/.test(network)) {
-    throw new LabFault('bad-options', `the lab's network must be a loopback prefix such as 127.77.0, not ${network}`)
+    throw new LabError('bad-options', `the lab's network must be a loopback prefix such as 127.77.0, not ${network}`)
   }
   if (spec.hosts.length > 90 || spec.strips.length > 45) {
-    throw new LabFault('bad-options', 'the lab supports at most 90 hosts and 45 strips')
+    throw new LabError('bad-options', 'the lab supports at most 90 hosts and 45 strips')
   }
-  const addresses: Record<string, string> = { gateway: `${network}.${FIRST.gateway}` }
-  let host = FIRST.host
-  for (const { name } of spec.hosts) addresses[name] = `${network}.${name === 'nas' ? FIRST.nas : host++}`
+  const addresses: Record<string, string> = { gateway: `${network}.${FIRST_OCTET.gateway}` }
+  let host = FIRST_OCTET.host
+  for (const { name } of spec.hosts) addresses[name] = `${network}.${name === 'nas' ? FIRST_OCTET.nas : host++}`
   spec.strips.forEach(({ name }, index) => {
-    addresses[name] = `${network}.${FIRST.strip + index}`
+    addresses[name] = `${network}.${FIRST_OCTET.strip + index}`
   })
-  if ((spec.upses ?? []).length > 0) addresses.upsd = `${network}.${FIRST.upsd}`
+  if ((spec.upses ?? []).length > 0) addresses.upsd = `${network}.${FIRST_OCTET.upsd}`
   Object.assign(addresses, given)
   for (const address of Object.values(addresses)) {
     if (!address.startsWith('127.'))
-      throw new LabFault('bad-options', `the lab uses only loopback addresses, not ${address}`)
+      throw new LabError('bad-options', `the lab uses only loopback addresses, not ${address}`)
   }
   return addresses
 }

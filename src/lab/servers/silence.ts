@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { connect, type Server, type Socket } from 'node:net'
 import { setImmediate, setTimeout } from 'node:timers/promises'
-import { LabFault } from './lab-fault.ts'
+import { LabError } from './lab-fault.ts'
 
 /**
  * The backlog of the lab's listening sockets. It is small so that a few connections fill the queue, which holds one
@@ -15,13 +15,13 @@ const FILLER_WAIT_MS = 40
  * A listening socket with a full accept queue that is never drained. The kernel drops every further SYN, so connection
  * attempts time out instead of being refused, as they do with a dead machine. This needs no privileges.
  */
-export type Silence = { end(): Promise<void> }
+export type Blackhole = { end(): Promise<void> }
 
 /**
  * Takes over the listening socket of `server`, and resolves when connection attempts to it time out. A child process
  * holds the socket. The child reads a pipe from this process, so it exits whenever this process dies.
  */
-export async function silence(server: Server, address: string, port: number): Promise<Silence> {
+export async function blackholePort(server: Server, address: string, port: number): Promise<Blackhole> {
   const child = await holdSocket(server)
   server.close()
   const fillers: Socket[] = []
@@ -38,7 +38,7 @@ export async function silence(server: Server, address: string, port: number): Pr
   }
   if (full) return { end }
   await end()
-  throw new LabFault(
+  throw new LabError(
     'cannot-hang',
     `cannot simulate a hang on ${address}:${port} because its accept queue does not fill`,
   )
@@ -58,12 +58,12 @@ async function holdSocket(server: Server): Promise<ChildProcess> {
   // Node has no public API for the file descriptor of a listening socket.
   const handle = (server as unknown as { _handle?: { fd?: number } })._handle
   const fd = handle?.fd
-  if (fd === undefined || fd < 0) throw new LabFault('cannot-hang', 'the listening socket has no file descriptor')
+  if (fd === undefined || fd < 0) throw new LabError('cannot-hang', 'the listening socket has no file descriptor')
   // The child is detached so that Ctrl-C in the terminal does not kill it before the lab does.
   const child = spawn('cat', { stdio: ['pipe', 'ignore', 'ignore', fd], detached: true })
   await new Promise<void>((resolve, reject) => {
     child.once('spawn', resolve)
-    child.once('error', (error) => reject(new LabFault('cannot-hang', `cat cannot be started: ${error.message}`)))
+    child.once('error', (error) => reject(new LabError('cannot-hang', `cat cannot be started: ${error.message}`)))
   })
   child.stdin?.on('error', () => {})
   return child

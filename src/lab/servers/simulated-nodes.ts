@@ -1,7 +1,7 @@
 import type { Result } from '../../core/result.ts'
 import type { ShellFailure } from '../../ports/node-shell.ts'
 import type { NodeAccess, WritableShell, WritableUpdater } from '../../ports/write-access.ts'
-import { answers, HostInside, KERNEL, SECURITY } from '../world/host-inside.ts'
+import { isNodeReachable, KERNEL, SECURITY, SimulatedPackageSystem } from '../world/host-inside.ts'
 import type { Action, ClusterNode } from '../world/index.ts'
 import { WatchdogMux } from '../world/watchdog-mux.ts'
 import type { Lab } from './lab.ts'
@@ -9,7 +9,7 @@ import type { Lab } from './lab.ts'
 type SimulatedNode = {
   readonly cluster: string
   readonly node: ClusterNode
-  readonly inside: HostInside
+  readonly inside: SimulatedPackageSystem
   readonly mux: WatchdogMux
 }
 
@@ -34,18 +34,18 @@ export class SimulatedNodes implements NodeAccess {
     }
     this.#nodes = lab.world.clusters.flatMap((cluster) =>
       cluster.nodes.map((node) => {
-        const inside = new HostInside(around, node)
+        const inside = new SimulatedPackageSystem(around, node)
         Object.assign(inside, { runningKernel: node.runningKernel, installedKernel: node.runningKernel, packages: [] })
         return { cluster: cluster.name, node, inside, mux: new WatchdogMux(around, cluster, node) }
       }),
     )
     this.releaseUpdates()
-    lab.onChange(() => this.#follow())
+    lab.onChange(() => this.#syncNodes())
   }
 
   /** Offers every node a newer kernel and a newer security update than it has been offered so far. */
   releaseUpdates(): { readonly ok: boolean; readonly sentence: string } {
-    this.#follow()
+    this.#syncNodes()
     const busy = this.#nodes.find(({ inside }) => inside.dpkg !== undefined)
     if (busy !== undefined) {
       return { ok: false, sentence: `${busy.node.name} is installing updates. Try again when it has finished.` }
@@ -62,7 +62,7 @@ export class SimulatedNodes implements NodeAccess {
       inside.offeredKernel = `${kernel}-pve`
       inside.packages = [KERNEL, SECURITY]
     }
-    this.#follow()
+    this.#syncNodes()
     return { ok: true, sentence: `kernel ${kernel}-pve and a security update are pending on every node` }
   }
 
@@ -99,14 +99,14 @@ export class SimulatedNodes implements NodeAccess {
     this.#lab.catchUp()
     const found = this.#find(cluster, name)
     if (found === undefined) return failed('not-configured', `${name} is not a node of cluster ${cluster} in the lab.`)
-    if (!answers(found.node)) return failed('unreachable', `${name} cannot be reached by SSH.`)
+    if (!isNodeReachable(found.node)) return failed('unreachable', `${name} cannot be reached by SSH.`)
     const result = work(found)
-    this.#follow()
+    this.#syncNodes()
     return result.ok ? result : failed('refused', result.sentence)
   }
 
   /** Updates each node from the state of its host, and makes the Proxmox API report the same packages and kernels. */
-  #follow(): void {
+  #syncNodes(): void {
     for (const { node, inside } of this.#nodes) {
       inside.follow()
       node.updates = Object.entries(inside.versions)

@@ -1,14 +1,14 @@
 import { createWorld, findNode, type World } from '../world/index.ts'
 import { type HostServer, type ServeApi, serveHost } from './host-server.ts'
-import type { Site } from './kasa/device.ts'
+import type { DeviceEnvironment } from './kasa/device.ts'
 import { StripServer } from './kasa/strip-server.ts'
 import { Lab } from './lab.ts'
 import { LabClock } from './lab-clock.ts'
-import { LabFault } from './lab-fault.ts'
+import { LabError } from './lab-fault.ts'
 import { Listener } from './listener.ts'
-import { assignAddresses, LAB_CREDENTIALS, type LabOptions, type LabPorts, USUAL_PORTS } from './options.ts'
+import { assignAddresses, DEFAULT_LAB_PORTS, LAB_CREDENTIALS, type LabOptions, type LabPorts } from './options.ts'
 import { PveApi } from './pve/pve-api.ts'
-import { Wall } from './pve/wall.ts'
+import { NodeWallClock } from './pve/wall.ts'
 import type { SwitchServer } from './switches/switch-server.ts'
 import { UpsdServer } from './upsd/upsd-server.ts'
 
@@ -19,11 +19,11 @@ import { UpsdServer } from './upsd/upsd-server.ts'
 export async function startLab(options: LabOptions): Promise<Lab> {
   const { timeScale = 1, realMs = () => performance.now() } = options
   if (!(timeScale > 0 && timeScale <= 10_000)) {
-    throw new LabFault('bad-options', `the time scale must be above 0 and at most 10000, not ${timeScale}`)
+    throw new LabError('bad-options', `the time scale must be above 0 and at most 10000, not ${timeScale}`)
   }
   const world = createWorld(options.spec)
   const addresses = assignAddresses(options)
-  const ports = { ...USUAL_PORTS, ...options.ports }
+  const ports = { ...DEFAULT_LAB_PORTS, ...options.ports }
   // Each cluster node uses the address of its host.
   for (const { nodes } of world.clusters) for (const node of nodes) node.address = addressOf(addresses, node.name)
   const opened: { stop(): Promise<void> }[] = []
@@ -69,11 +69,11 @@ async function openUpsd(
 /** Creates the Proxmox API. `lab` is a function because the lab is created later, before the first request. */
 function openApi(options: LabOptions, world: World, timeScale: number, lab: () => Lab): PveApi {
   const given = options.proxmox ?? {}
-  const wall = new Wall((given.wallStartMs ?? Date.now)(), world.nowMs, given.wallScale ?? timeScale)
+  const wall = new NodeWallClock((given.wallStartMs ?? Date.now)(), world.nowMs, given.wallScale ?? timeScale)
   return new PveApi({ world, wall, catchUp: () => lab().catchUp(), changed: () => lab().changed() }, given)
 }
 
-type StripWork = {
+type StripSetup = {
   readonly world: World
   readonly addresses: Readonly<Record<string, string>>
   readonly ports: LabPorts
@@ -85,10 +85,10 @@ type StripWork = {
   readonly opened: { stop(): Promise<void> }[]
 }
 
-async function openStrips(work: StripWork): Promise<void> {
+async function openStrips(work: StripSetup): Promise<void> {
   const { world, options, lab, realMs } = work
   const { random = Math.random, transport = 'klap-v2', credentials = LAB_CREDENTIALS } = options
-  const site: Site = {
+  const site: DeviceEnvironment = {
     world,
     realMs,
     randomBytes: (count) => Buffer.from(Array.from({ length: count }, () => Math.floor(random() * 256))),
@@ -121,6 +121,6 @@ function openGateway(address: string, port: number): Promise<Listener> {
 
 function addressOf(addresses: Readonly<Record<string, string>>, name: string): string {
   const address = addresses[name]
-  if (address === undefined) throw new LabFault('bad-options', `there is no address for ${name}`)
+  if (address === undefined) throw new LabError('bad-options', `there is no address for ${name}`)
   return address
 }

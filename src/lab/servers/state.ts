@@ -1,14 +1,14 @@
 import {
   type Cluster,
-  feedsHost,
   type HostState,
   hostWatts,
-  lookAtGateway,
+  isHostSupplied,
   type OutletView,
   type PowerCut,
   readOutlets,
   readUps,
   type Switching,
+  simulateGatewayProbe,
   stripReachable,
   type UpsView,
   viewOf,
@@ -101,7 +101,7 @@ export function describeLab(world: World, servers: LabServers, timeScale: number
     timeScale,
     mainsOn: world.mainsOn,
     watcherIsolated: world.watcherIsolated,
-    gateway: { up: lookAtGateway(world).says === 'life', address, port },
+    gateway: { up: simulateGatewayProbe(world).says === 'life', address, port },
     hosts: describeHosts(world, servers),
     strips: describeStrips(world, servers),
     clusters: world.clusters.map((cluster) => describeCluster(world, cluster)),
@@ -140,7 +140,7 @@ function describeHosts(world: World, servers: LabServers): LabHostState[] {
     const { address, httpsPort, bannerPort } = server
     const supplies = host.supplies.map((outlet) => `${outlet.strip.name}/${outlet.index}`)
     const forMs = world.nowMs - host.sinceMs
-    const hasPower = feedsHost(world, host)
+    const hasPower = isHostSupplied(world, host)
     const watts = hostWatts(host)
     return [{ name, cluster, state, forMs, hasPower, netCut, watts, supplies, address, httpsPort, bannerPort }]
   })

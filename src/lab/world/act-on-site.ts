@@ -1,18 +1,18 @@
-import { type ActResult, done, type SiteAction } from './actions.ts'
+import { type ActResult, actionDone, type SiteAction } from './actions.ts'
 import type { World } from './types.ts'
-import { hasMains, reckonEnd, settle } from './ups/battery.ts'
-import { followSupply } from './ups/supply.ts'
+import { hasMains, scheduleBatteryEmpty, updateCharge } from './ups/battery.ts'
+import { propagatePower } from './ups/supply.ts'
 
 export function actOnSite(world: World, action: SiteAction): ActResult {
   switch (action.kind) {
     case 'gateway-down':
     case 'gateway-up':
       world.gatewayUp = action.kind === 'gateway-up'
-      return done(`the gateway is ${world.gatewayUp ? 'up' : 'down'}`)
+      return actionDone(`the gateway is ${world.gatewayUp ? 'up' : 'down'}`)
     case 'isolate-watcher':
     case 'rejoin-watcher':
       world.watcherIsolated = action.kind === 'isolate-watcher'
-      return done(
+      return actionDone(
         world.watcherIsolated ? 'the watchdog is cut off from the network' : 'the watchdog is back on the network',
       )
     case 'mains-off':
@@ -23,12 +23,12 @@ export function actOnSite(world: World, action: SiteAction): ActResult {
 
 function turnMains(world: World, on: boolean): ActResult {
   // Update the battery charge first, because the time until now counts under the old conditions.
-  for (const ups of world.upses) settle(world, ups)
+  for (const ups of world.upses) updateCharge(world, ups)
   world.mainsOn = on
   for (const ups of world.upses) {
     if (hasMains(world, ups)) ups.output = true
-    reckonEnd(world, ups)
+    scheduleBatteryEmpty(world, ups)
   }
-  followSupply(world, 'mains')
-  return done(`the mains are ${on ? 'on' : 'off'}`)
+  propagatePower(world, 'mains')
+  return actionDone(`the mains are ${on ? 'on' : 'off'}`)
 }

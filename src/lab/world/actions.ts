@@ -58,16 +58,16 @@ export const UPS_COMMANDS = [
 ] as const
 export type UpsCommand = (typeof UPS_COMMANDS)[number]
 
-type OnAll = {
+type OnSite = {
   readonly kind: 'gateway-down' | 'gateway-up' | 'isolate-watcher' | 'rejoin-watcher' | 'mains-off' | 'mains-on'
 }
 
 /** Any change that can be made to the lab from outside, represented as data. */
-export type Action = OnHost | OnStrip | OnUps | OnAll | ClusterAction
+export type Action = OnHost | OnStrip | OnUps | OnSite | ClusterAction
 export type HostAction = OnHost
 export type StripAction = OnStrip
 export type UpsAction = OnUps
-export type SiteAction = OnAll
+export type SiteAction = OnSite
 
 export type ActRefusal =
   | 'no-such-host'
@@ -82,5 +82,5 @@ export type ActRefusal =
 /** The result of an action. `sentence` describes what happened, or why the action was refused. */
 export type ActResult = Result<{ sentence: string }, CodedFailure<ActRefusal>>
 
-export const done = (sentence: string): ActResult => ({ ok: true, sentence })
-export const refused = (code: ActRefusal, sentence: string): ActResult => ({ ok: false, code, sentence })
+export const actionDone = (sentence: string): ActResult => ({ ok: true, sentence })
+export const actionRefused = (code: ActRefusal, sentence: string): ActResult => ({ ok: false, code, sentence })

@@ -2,7 +2,7 @@ import { stepCluster } from './cluster/step.ts'
 import { boot, finishBoot, finishShutdown } from './hosts.ts'
 import type { Host } from './machines.ts'
 import { fireTimer, setRelay } from './strips.ts'
-import type { Due, World } from './types.ts'
+import type { ScheduledEvent, World } from './types.ts'
 import { emptyBattery } from './ups/supply.ts'
 
 /**
@@ -17,14 +17,14 @@ export function advanceTo(world: World, nowMs: number): number {
     if (next === undefined || next.atMs > nowMs) break
     world.queue.shift()
     world.nowMs = next.atMs
-    happen(world, next.due)
+    runEvent(world, next.due)
     happened += 1
   }
   world.nowMs = nowMs
   return happened
 }
 
-function happen(world: World, due: Due): void {
+function runEvent(world: World, due: ScheduledEvent): void {
   switch (due.kind) {
     case 'relay-lands':
       setRelay(world, due.outlet, due.on, due.by)
@@ -44,11 +44,11 @@ function happen(world: World, due: Due): void {
       break
     default:
       // Ignore events that were scheduled for an earlier state of the host.
-      if (due.host.epoch === due.epoch) continueHost(world, due.kind, due.host)
+      if (due.host.epoch === due.epoch) runHostEvent(world, due.kind, due.host)
   }
 }
 
-function continueHost(world: World, kind: 'boot-done' | 'shutdown-done' | 'panic-reboot', host: Host): void {
+function runHostEvent(world: World, kind: 'boot-done' | 'shutdown-done' | 'panic-reboot', host: Host): void {
   if (kind === 'boot-done') finishBoot(world, host)
   else if (kind === 'shutdown-done') finishShutdown(world, host)
   else boot(world, host)

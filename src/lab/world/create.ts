@@ -1,9 +1,9 @@
 import { createCluster } from './cluster/create.ts'
-import { touchClusters } from './cluster/touch.ts'
-import { feedsHost } from './hosts.ts'
+import { scheduleClusterSteps } from './cluster/touch.ts'
+import { isHostSupplied } from './hosts.ts'
 import type { Host, Outlet, Strip } from './machines.ts'
 import { meterHost, meterOutlet } from './meter.ts'
-import { type HostSpec, type StripSpec, USUAL_WATTS, type WorldSpec } from './spec.ts'
+import { DEFAULT_WATTS, type HostSpec, type StripSpec, type WorldSpec } from './spec.ts'
 import type { World } from './types.ts'
 import { createUps } from './ups/create.ts'
 
@@ -30,7 +30,7 @@ export function createWorld(spec: WorldSpec): World {
   for (const strip of world.strips) for (const outlet of strip.outlets) meterOutlet(world, outlet)
   for (const host of world.hosts) meterHost(world, host)
   for (const cluster of spec.clusters ?? []) world.clusters.push(createCluster(world, cluster))
-  touchClusters(world)
+  scheduleClusterSteps(world)
   return world
 }
 
@@ -72,7 +72,7 @@ function createHost(world: World, spec: HostSpec): Host {
     bootMs,
     kernelMs: spec.kernelMs ?? Math.round((bootMs * 2) / 3),
     shutdownMs: spec.shutdownMs ?? 20_000,
-    watts: { ...USUAL_WATTS, ...spec.watts },
+    watts: { ...DEFAULT_WATTS, ...spec.watts },
     afterPowerLoss: spec.afterPowerLoss ?? 'on',
     state: spec.begins ?? 'up',
     sinceMs: world.nowMs,
@@ -85,7 +85,7 @@ function createHost(world: World, spec: HostSpec): Host {
     epoch: 0,
   }
   for (const outlet of host.supplies) outlet.hosts.push(host)
-  if (!feedsHost(world, host)) {
+  if (!isHostSupplied(world, host)) {
     host.powered = false
     host.state = 'off'
   }

@@ -14,15 +14,15 @@ export const NEW_KERNEL = '6.14.11-4-pve'
 export const KERNEL = 'proxmox-kernel-6.14'
 export const SECURITY = 'libssl3'
 
-type Around = { readonly nowMs: number; act(action: Action): unknown }
+type LabHandle = { readonly nowMs: number; act(action: Action): unknown }
 
 /** Reports whether the node is reachable over the network, through its API or SSH. */
-export function answers({ host }: ClusterNode): boolean {
+export function isNodeReachable({ host }: ClusterNode): boolean {
   return host.state === 'up' && !host.netCut
 }
 
 /** Simulates apt, dpkg and the boot loader of a node. Tests and the lab set its public fields. */
-export class HostInside {
+export class SimulatedPackageSystem {
   packages = [KERNEL, SECURITY]
   /** The versions that apt reports for each package. An unlisted package is upgraded from 1 to 2. */
   versions: Readonly<Record<string, { readonly from: string; readonly to: string }>> = {}
@@ -45,13 +45,13 @@ export class HostInside {
   boots = 0
   readonly units = new Map<string, UpgradeUnit>()
   dpkg?: { readonly unit: string; readonly endsMs: number; readonly packages: readonly string[] }
-  readonly #around: Around
+  readonly #around: LabHandle
   readonly #node: ClusterNode
   #oneShot?: string
   #bootEpoch = -1
   #bootCount: number
 
-  constructor(around: Around, node: ClusterNode) {
+  constructor(around: LabHandle, node: ClusterNode) {
     this.#around = around
     this.#node = node
     this.#bootCount = node.bootCount
@@ -132,7 +132,9 @@ export class HostInside {
 
   #refusal(otherwise?: string) {
     this.follow()
-    const sentence = answers(this.#node) ? (this.sshError ?? otherwise) : `${this.#node.name} does not answer SSH.`
+    const sentence = isNodeReachable(this.#node)
+      ? (this.sshError ?? otherwise)
+      : `${this.#node.name} does not answer SSH.`
     return sentence === undefined ? undefined : failure('failed', sentence)
   }
 }

@@ -1,48 +1,48 @@
-import { touchClusters } from './cluster/touch.ts'
+import { scheduleClusterSteps } from './cluster/touch.ts'
 import type { Cause, Host, HostState, Outlet } from './machines.ts'
 import { meterHost } from './meter.ts'
 import { enqueue } from './queue.ts'
 import { recordCut } from './record.ts'
 import type { World } from './types.ts'
 
-export function become(world: World, host: Host, state: HostState): void {
+export function setHostState(world: World, host: Host, state: HostState): void {
   host.state = state
   host.sinceMs = world.nowMs
   host.epoch += 1
   host.bootAfterShutdown = false
   meterHost(world, host)
-  if (world.clusters.length > 0) touchClusters(world)
+  if (world.clusters.length > 0) scheduleClusterSteps(world)
 }
 
 export function boot(world: World, host: Host): void {
-  become(world, host, 'booting')
+  setHostState(world, host, 'booting')
   enqueue(world, world.nowMs + host.bootMs, { kind: 'boot-done', host, epoch: host.epoch })
 }
 
 export function finishBoot(world: World, host: Host): void {
   if (host.failingBoots > 0) {
     host.failingBoots -= 1
-    become(world, host, 'hung')
+    setHostState(world, host, 'hung')
   } else {
-    become(world, host, 'up')
+    setHostState(world, host, 'up')
   }
 }
 
 export function beginShutdown(world: World, host: Host, bootAfterwards: boolean): void {
-  become(world, host, 'shutting-down')
+  setHostState(world, host, 'shutting-down')
   host.bootAfterShutdown = bootAfterwards
   enqueue(world, world.nowMs + host.shutdownMs, { kind: 'shutdown-done', host, epoch: host.epoch })
 }
 
 export function finishShutdown(world: World, host: Host): void {
   if (host.bootAfterShutdown) boot(world, host)
-  else become(world, host, 'standby')
+  else setHostState(world, host, 'standby')
 }
 
 /**
  * Reports whether any of the host's outlets has power. A host without outlets is powered by its UPS or by the mains.
  */
-export function feedsHost(world: World, host: Host): boolean {
+export function isHostSupplied(world: World, host: Host): boolean {
   if (host.supplies.length === 0) {
     return world.upses.find(({ hosts }) => hosts.includes(host.name))?.output ?? world.mainsOn
   }
@@ -50,8 +50,8 @@ export function feedsHost(world: World, host: Host): boolean {
 }
 
 /** Updates the host after its power supply may have changed. `through` is the outlet that changed. */
-export function followPower(world: World, host: Host, by: Cause, through?: Outlet): void {
-  const powered = feedsHost(world, host)
+export function updateHostPower(world: World, host: Host, by: Cause, through?: Outlet): void {
+  const powered = isHostSupplied(world, host)
   if (powered === host.powered) {
     meterHost(world, host)
     return
@@ -71,11 +71,11 @@ function losePower(world: World, host: Host, by: Cause, through?: Outlet): void 
     byOutlet,
   })
   host.ranWhenPowerWent = host.state !== 'standby'
-  become(world, host, 'off')
+  setHostState(world, host, 'off')
 }
 
 function regainPower(world: World, host: Host): void {
   const starts = host.afterPowerLoss === 'on' || (host.afterPowerLoss === 'last' && host.ranWhenPowerWent)
   if (starts) boot(world, host)
-  else become(world, host, 'standby')
+  else setHostState(world, host, 'standby')
 }

@@ -9,28 +9,28 @@ export { findCluster, findGuest, findNode, type NodeView, viewOf } from './clust
 export { createWorld } from './create.ts'
 export { findHost, findOutlet, findStrip, hasPower } from './find.ts'
 export { homeLab } from './home-lab.ts'
-export { feedsHost } from './hosts.ts'
-export { type Look, type LookChannel, look, lookAtGateway } from './look.ts'
+export { isHostSupplied } from './hosts.ts'
+export { type SimulatedProbeKind, type SimulatedProbeResult, simulateGatewayProbe, simulateProbe } from './look.ts'
 export type { Cause, Host, HostState, Outlet, Strip, Ups, UpsFault } from './machines.ts'
 export { hostWatts } from './meter.ts'
 export { nextDueMs } from './queue.ts'
 export {
   type AfterPowerLoss,
+  DEFAULT_WATTS,
   type HostSpec,
   type StripSpec,
   type SupplyRef,
   type UpsSpec,
-  USUAL_WATTS,
   type WorldSpec,
 } from './spec.ts'
 export {
   armTimer,
   clearTimers,
-  type Delivery,
   type OutletView,
+  type RelayDelivery,
   readOutlet,
   readOutlets,
-  relay,
+  sendRelayCommand,
   stripReachable,
   type TimerRefusal,
 } from './strips.ts'

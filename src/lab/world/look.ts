@@ -1,20 +1,28 @@
 import type { Host, HostState } from './machines.ts'
 import type { World } from './types.ts'
 
-export type LookChannel = 'icmp' | 'tcp' | 'banner' | 'http'
-export type Look = { readonly says: 'life' | 'silence'; readonly proves: 'kernel' | 'userland' | 'none' }
+export type SimulatedProbeKind = 'icmp' | 'tcp' | 'banner' | 'http'
+export type SimulatedProbeResult = {
+  readonly says: 'life' | 'silence'
+  readonly proves: 'kernel' | 'userland' | 'none'
+}
 
-const SILENCE: Look = { says: 'silence', proves: 'none' }
-const KERNEL: Look = { says: 'life', proves: 'kernel' }
-const USERLAND: Look = { says: 'life', proves: 'userland' }
+const SILENCE: SimulatedProbeResult = { says: 'silence', proves: 'none' }
+const KERNEL: SimulatedProbeResult = { says: 'life', proves: 'kernel' }
+const USERLAND: SimulatedProbeResult = { says: 'life', proves: 'userland' }
 
 /**
  * Returns the result of a probe by the watchdog, or by the host `from`, which the watchdog's own network faults do not
  * affect. A wedged host accepts a `banner` or `http` connection without responding, which proves only that its kernel
  * runs.
  */
-export function look(world: World, host: Host, channel: LookChannel, from?: Host): Look {
-  const blind = from === undefined ? world.watcherIsolated : from.netCut || !answersAtAll(from.state)
+export function simulateProbe(
+  world: World,
+  host: Host,
+  channel: SimulatedProbeKind,
+  from?: Host,
+): SimulatedProbeResult {
+  const blind = from === undefined ? world.watcherIsolated : from.netCut || !isKernelRunning(from.state)
   if (blind || host.netCut) return SILENCE
   switch (host.state) {
     case 'up':
@@ -31,12 +39,12 @@ export function look(world: World, host: Host, channel: LookChannel, from?: Host
 }
 
 /** Returns the result of probing the gateway, which is the watchdog's reference target. */
-export function lookAtGateway(world: World): Look {
+export function simulateGatewayProbe(world: World): SimulatedProbeResult {
   // If the lab has a UPS, the gateway is powered by it.
   const isSupplied = world.mainsOn || world.upses.some(({ output }) => output)
   return world.gatewayUp && isSupplied && !world.watcherIsolated ? KERNEL : SILENCE
 }
 
-function answersAtAll(state: HostState): boolean {
+function isKernelRunning(state: HostState): boolean {
   return state === 'up' || state === 'wedged'
 }

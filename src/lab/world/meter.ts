@@ -1,11 +1,11 @@
 import type { Host, Outlet } from './machines.ts'
 import type { World } from './types.ts'
-import { loadUps, upsOfHost, upsOfStrip } from './ups/battery.ts'
+import { updateUpsLoad, upsOfHost, upsOfStrip } from './ups/battery.ts'
 
 /** Updates the power and energy readings of the host's outlets. Call this after any change to the host. */
 export function meterHost(world: World, host: Host): void {
   for (const outlet of host.supplies) meterOutlet(world, outlet)
-  if (host.supplies.length === 0) loadUps(world, upsOfHost(world, host), hostWatts)
+  if (host.supplies.length === 0) updateUpsLoad(world, upsOfHost(world, host), hostWatts)
 }
 
 export function meterOutlet(world: World, outlet: Outlet): void {
@@ -15,7 +15,7 @@ export function meterOutlet(world: World, outlet: Outlet): void {
   if (outlet.on && outlet.strip.powered) {
     for (const host of outlet.hosts) outlet.watts += hostWatts(host) / liveSupplies(host)
   }
-  loadUps(world, upsOfStrip(world, outlet.strip), hostWatts)
+  updateUpsLoad(world, upsOfStrip(world, outlet.strip), hostWatts)
 }
 
 /** Returns the host's total power draw across all of its supplies. */

@@ -11,7 +11,7 @@ export type HostWatts = {
   readonly standby: number
 }
 
-export const USUAL_WATTS: HostWatts = { booting: 120, idle: 60, hung: 95, standby: 4 }
+export const DEFAULT_WATTS: HostWatts = { booting: 120, idle: 60, hung: 95, standby: 4 }
 
 /** The firmware setting for what a machine does when its power returns. */
 export type AfterPowerLoss = 'on' | 'stay-off' | 'last'

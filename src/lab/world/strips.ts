@@ -1,4 +1,4 @@
-import { followPower } from './hosts.ts'
+import { updateHostPower } from './hosts.ts'
 import type { Cause, Outlet, Strip } from './machines.ts'
 import { meterOutlet } from './meter.ts'
 import { enqueue } from './queue.ts'
@@ -10,7 +10,11 @@ import type { World } from './types.ts'
  * applies immediately. With `applies: false` the relay never moves, `landsAtMs` delays the command, and
  * `landsAgainAtMs` repeats it. Times are in virtual milliseconds.
  */
-export type Delivery = { readonly applies?: boolean; readonly landsAtMs?: number; readonly landsAgainAtMs?: number }
+export type RelayDelivery = {
+  readonly applies?: boolean
+  readonly landsAtMs?: number
+  readonly landsAgainAtMs?: number
+}
 
 /** Reports whether the watchdog can currently reach the strip. */
 export function stripReachable(world: World, strip: Strip): boolean {
@@ -21,7 +25,7 @@ export function stripReachable(world: World, strip: Strip): boolean {
  * Sends a command to one outlet. The caller must check that the strip is reachable when it sends the command, because a
  * delayed command still applies if the strip has become unreachable since.
  */
-export function relay(world: World, outlet: Outlet, on: boolean, delivery: Delivery = {}): void {
+export function sendRelayCommand(world: World, outlet: Outlet, on: boolean, delivery: RelayDelivery = {}): void {
   if (delivery.applies !== false) {
     if (delivery.landsAtMs === undefined || delivery.landsAtMs <= world.nowMs) setRelay(world, outlet, on, 'command')
     else enqueue(world, delivery.landsAtMs, { kind: 'relay-lands', outlet, on, by: 'command' })
@@ -38,7 +42,7 @@ export function setRelay(world: World, outlet: Outlet, on: boolean, by: Cause): 
   outlet.onSinceMs = world.nowMs
   recordSwitching(world, { atMs: world.nowMs, strip: outlet.strip.name, outlet: outlet.index, on, by })
   meterOutlet(world, outlet)
-  for (const host of outlet.hosts) followPower(world, host, by, outlet)
+  for (const host of outlet.hosts) updateHostPower(world, host, by, outlet)
 }
 
 export type TimerRefusal = 'not-supported' | 'table-is-full'

@@ -20,7 +20,7 @@ export type Switching = {
   readonly by: Cause
 }
 
-export type Due =
+export type ScheduledEvent =
   | { readonly kind: 'boot-done' | 'shutdown-done' | 'panic-reboot'; readonly host: Host; readonly epoch: number }
   | { readonly kind: 'strip-started'; readonly strip: Strip; readonly boots: number }
   | { readonly kind: 'timer-fires'; readonly outlet: Outlet; readonly timer: Timer }
@@ -28,7 +28,7 @@ export type Due =
   | { readonly kind: 'battery-empty'; readonly ups: Ups; readonly epoch: number }
   | { readonly kind: 'cluster-step'; readonly cluster: Cluster; readonly atMs: number }
 
-export type Queued = { readonly atMs: number; readonly due: Due }
+export type QueuedEvent = { readonly atMs: number; readonly due: ScheduledEvent }
 
 export type World = {
   nowMs: number
@@ -42,7 +42,7 @@ export type World = {
   /** Whether the watchdog's own network is down. It then reaches nothing, while the hosts still reach each other. */
   watcherIsolated: boolean
   /** The scheduled events, sorted by time and then by the order in which they were scheduled. */
-  readonly queue: Queued[]
+  readonly queue: QueuedEvent[]
   readonly cuts: PowerCut[]
   readonly switchings: Switching[]
   /** The number of entries that were dropped from the two logs because they were full. */

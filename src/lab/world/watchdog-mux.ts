@@ -1,16 +1,16 @@
-import type { InsideFacts } from '../../core/node-watchdog/inside.ts'
+import type { NodeWatchdogFacts } from '../../core/node-watchdog/inside.ts'
 import { failure, type Result } from '../../core/result.ts'
-import type { NodeAct } from '../../ports/node-shell.ts'
+import type { NodeCommand } from '../../ports/node-shell.ts'
 import type { Action } from './actions.ts'
 import type { Cluster, Node } from './cluster/types.ts'
 
 const MUX_PID = 812
 
-type Around = { act(action: Action): unknown }
+type LabHandle = { act(action: Action): unknown }
 
 /** Simulates watchdog-mux and softdog on a node, as they are seen and changed from a shell. */
 export class WatchdogMux {
-  readonly #around: Around
+  readonly #around: LabHandle
   readonly #cluster: Cluster
   readonly #node: Node
   #bootCount: number
@@ -18,14 +18,14 @@ export class WatchdogMux {
   #runs = true
   #softdog = true
 
-  constructor(around: Around, cluster: Cluster, node: Node) {
+  constructor(around: LabHandle, cluster: Cluster, node: Node) {
     this.#around = around
     this.#cluster = cluster
     this.#node = node
     this.#bootCount = node.bootCount
   }
 
-  facts(): InsideFacts {
+  facts(): NodeWatchdogFacts {
     this.#followBoot()
     const runs = this.#runs
     const state = runs ? 'active' : 'inactive'
@@ -45,7 +45,7 @@ export class WatchdogMux {
     }
   }
 
-  act(act: NodeAct): Result {
+  act(act: NodeCommand): Result {
     this.#followBoot()
     const { name } = this.#node
     const refuse = (reason: string) => failure('refused', `${name} refused: ${reason}.`)

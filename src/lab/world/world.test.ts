@@ -11,12 +11,12 @@ import {
   findStrip,
   hasPower,
   homeLab,
-  look,
-  lookAtGateway,
   nextDueMs,
   readOutlet,
   readOutlets,
-  relay,
+  sendRelayCommand,
+  simulateGatewayProbe,
+  simulateProbe,
   stripReachable,
   type World,
   type WorldSpec,
@@ -39,26 +39,27 @@ const dual: WorldSpec = {
 test('turning an outlet off and on recovers a hung host, and both changes are recorded', () => {
   const world = createWorld(homeLab())
   does(world, { kind: 'hang', host: 'pve1' })
-  expect(look(world, host(world), 'icmp')).toEqual({ says: 'silence', proves: 'none' })
+  expect(simulateProbe(world, host(world), 'icmp')).toEqual({ says: 'silence', proves: 'none' })
   advanceTo(world, 1000)
-  relay(world, outlet(world, 0), false)
+  sendRelayCommand(world, outlet(world, 0), false)
   expect(hasPower(world, 'pve1')).toBe(false)
   expect(world.cuts).toEqual([{ atMs: 1000, host: 'pve1', by: 'command', byOutlet: 'strip/0', hostWas: 'hung' }])
   advanceTo(world, 11_000)
-  relay(world, outlet(world, 0), true)
+  sendRelayCommand(world, outlet(world, 0), true)
   expect(state(world)).toBe('booting')
   expect(nextDueMs(world)).toBe(101_000)
   advanceTo(world, 71_000)
-  expect(look(world, host(world), 'icmp').proves).toBe('kernel')
-  expect(look(world, host(world), 'tcp').says).toBe('silence')
+  expect(simulateProbe(world, host(world), 'icmp').proves).toBe('kernel')
+  expect(simulateProbe(world, host(world), 'tcp').says).toBe('silence')
   advanceTo(world, 101_000)
-  expect(look(world, host(world), 'http')).toEqual({ says: 'life', proves: 'userland' })
+  expect(simulateProbe(world, host(world), 'http')).toEqual({ says: 'life', proves: 'userland' })
   expect(world.switchings).toHaveLength(2)
 })
 
 test("a host's state determines which probes it responds to", () => {
   const world = createWorld(homeLab())
-  const seen = () => (['icmp', 'tcp', 'banner', 'http'] as const).map((c) => look(world, host(world), c).proves)
+  const seen = () =>
+    (['icmp', 'tcp', 'banner', 'http'] as const).map((c) => simulateProbe(world, host(world), c).proves)
   expect(seen()).toEqual(['kernel', 'kernel', 'userland', 'userland'])
   does(world, { kind: 'wedge', host: 'pve1' })
   expect(seen()).toEqual(['kernel', 'kernel', 'kernel', 'kernel'])
@@ -73,35 +74,35 @@ test("a host's state determines which probes it responds to", () => {
 test('network faults make a host unreachable without changing its state', () => {
   const world = createWorld(homeLab())
   does(world, { kind: 'cut-net', host: 'pve1' })
-  expect(look(world, host(world), 'icmp').says).toBe('silence')
-  expect(look(world, host(world), 'icmp', host(world, 'pve2')).says).toBe('silence')
-  expect(look(world, host(world, 'pve2'), 'icmp', host(world)).says).toBe('silence')
+  expect(simulateProbe(world, host(world), 'icmp').says).toBe('silence')
+  expect(simulateProbe(world, host(world), 'icmp', host(world, 'pve2')).says).toBe('silence')
+  expect(simulateProbe(world, host(world, 'pve2'), 'icmp', host(world)).says).toBe('silence')
   does(world, { kind: 'heal', host: 'pve1' })
   does(world, { kind: 'isolate-watcher' })
-  expect(look(world, host(world), 'icmp').says).toBe('silence')
-  expect(look(world, host(world), 'icmp', host(world, 'pve2')).says).toBe('life')
-  expect(lookAtGateway(world).says).toBe('silence')
+  expect(simulateProbe(world, host(world), 'icmp').says).toBe('silence')
+  expect(simulateProbe(world, host(world), 'icmp', host(world, 'pve2')).says).toBe('life')
+  expect(simulateGatewayProbe(world).says).toBe('silence')
   expect(stripReachable(world, findStrip(world, 'strip')!)).toBe(false)
   does(world, { kind: 'rejoin-watcher' })
-  expect(lookAtGateway(world).says).toBe('life')
+  expect(simulateGatewayProbe(world).says).toBe('life')
   does(world, { kind: 'gateway-down' })
-  expect(lookAtGateway(world).says).toBe('silence')
-  expect(look(world, host(world), 'icmp').says).toBe('life')
+  expect(simulateGatewayProbe(world).says).toBe('silence')
+  expect(simulateProbe(world, host(world), 'icmp').says).toBe('life')
   expect(world.cuts).toEqual([])
 })
 
 test('a host with two supplies loses power only when both are off, and they share its load', () => {
   const world = createWorld(dual)
   expect(readOutlet(world, outlet(world, 0, 'a')).watts).toBe(30)
-  relay(world, outlet(world, 0, 'a'), false)
+  sendRelayCommand(world, outlet(world, 0, 'a'), false)
   expect(hasPower(world, 'pve1')).toBe(true)
   expect(readOutlet(world, outlet(world, 0, 'b')).watts).toBe(60)
-  relay(world, outlet(world, 0, 'b'), false)
+  sendRelayCommand(world, outlet(world, 0, 'b'), false)
   expect(state(world)).toBe('off')
   expect(world.cuts).toHaveLength(1)
-  relay(world, outlet(world, 0, 'a'), true)
+  sendRelayCommand(world, outlet(world, 0, 'a'), true)
   expect(readOutlet(world, outlet(world, 0, 'a')).watts).toBe(120)
-  relay(world, outlet(world, 0, 'b'), true)
+  sendRelayCommand(world, outlet(world, 0, 'b'), true)
   expect(readOutlet(world, outlet(world, 0, 'a')).watts).toBe(60)
 })
 
@@ -119,7 +120,7 @@ test('power and energy readings depend on the state of the host', () => {
   expect(watts()).toBe(4)
   does(world, { kind: 'press-power-button', host: 'pve1' })
   expect(watts()).toBe(120)
-  relay(world, outlet(world, 0), false)
+  sendRelayCommand(world, outlet(world, 0), false)
   advanceTo(world, 7_200_000)
   expect(readOutlets(world, findStrip(world, 'strip')!)[0]).toMatchObject({ on: false, watts: 0, onForMs: 0 })
   expect(readOutlet(world, outlet(world, 0)).totalWattHours).toBeCloseTo(60)
@@ -130,8 +131,8 @@ test('a host in standby starts only on a button press or a power cycle', () => {
   does(world, { kind: 'shutdown', host: 'pve1' })
   advanceTo(world, 600_000)
   expect(state(world)).toBe('standby')
-  relay(world, outlet(world, 0), false)
-  relay(world, outlet(world, 0), true)
+  sendRelayCommand(world, outlet(world, 0), false)
+  sendRelayCommand(world, outlet(world, 0), true)
   expect(state(world)).toBe('booting')
 })
 
@@ -146,22 +147,22 @@ test.each([
   (afterPowerLoss, begins, then) => {
     const spec = homeLab()
     const world = createWorld({ ...spec, hosts: [{ ...spec.hosts[0]!, afterPowerLoss, begins }] })
-    relay(world, outlet(world, 0), false)
-    relay(world, outlet(world, 0), true)
+    sendRelayCommand(world, outlet(world, 0), false)
+    sendRelayCommand(world, outlet(world, 0), true)
     expect(state(world)).toBe(then)
   },
 )
 
 test('relay commands can be lost, delayed, repeated, or acknowledged without effect', () => {
   const world = createWorld(homeLab())
-  relay(world, outlet(world, 0), false, { applies: false })
+  sendRelayCommand(world, outlet(world, 0), false, { applies: false })
   expect(hasPower(world, 'pve1')).toBe(true)
-  relay(world, outlet(world, 0), false, { landsAtMs: 5000, landsAgainAtMs: 9000 })
+  sendRelayCommand(world, outlet(world, 0), false, { landsAtMs: 5000, landsAgainAtMs: 9000 })
   advanceTo(world, 4999)
   expect(hasPower(world, 'pve1')).toBe(true)
   advanceTo(world, 5000)
   expect(hasPower(world, 'pve1')).toBe(false)
-  relay(world, outlet(world, 0), true)
+  sendRelayCommand(world, outlet(world, 0), true)
   advanceTo(world, 9000)
   expect(hasPower(world, 'pve1')).toBe(false)
   expect(world.cuts.map((cut) => [cut.atMs, cut.hostWas])).toEqual([
@@ -175,7 +176,7 @@ test('each outlet has one timer rule, which stays after it fires until it is cle
   const target = outlet(world, 0)
   expect(armTimer(world, target, 60_000, true)).toMatchObject({ ok: true })
   expect(armTimer(world, target, 60_000, true)).toEqual({ ok: false, code: 'table-is-full' })
-  relay(world, target, false)
+  sendRelayCommand(world, target, false)
   advanceTo(world, 60_000)
   expect(state(world)).toBe('booting')
   expect(readOutlet(world, target).timer).toMatchObject({ fired: true, remainMs: 0 })
@@ -204,11 +205,11 @@ test('a restarting strip loses its timers, does not respond for a while, and may
 
 test('a mains outage cuts all power, and firmware and relay settings decide what comes back', () => {
   const world = createWorld(homeLab())
-  relay(world, outlet(world, 5), false)
+  sendRelayCommand(world, outlet(world, 5), false)
   does(world, { kind: 'mains-off' })
   expect(world.hosts.every((h) => h.state === 'off')).toBe(true)
   expect(act(world, { kind: 'person-switches', strip: 'strip', outlet: 5, on: true }).ok).toBe(false)
-  relay(world, outlet(world, 5), true)
+  sendRelayCommand(world, outlet(world, 5), true)
   does(world, { kind: 'mains-on' })
   does(world, { kind: 'mains-on' })
   expect(world.hosts.map((h) => h.state)).toEqual(['booting', 'booting', 'booting', 'off', 'booting'])
@@ -228,9 +229,9 @@ test('a boot can fail, be slow or be interrupted, which cancels its scheduled ev
   does(world, { kind: 'panic', host: 'pve1', rebootsAfterMs: 10_000 })
   advanceTo(world, 60_000)
   expect(state(world)).toBe('booting')
-  relay(world, outlet(world, 0), false)
+  sendRelayCommand(world, outlet(world, 0), false)
   advanceTo(world, 80_000)
-  relay(world, outlet(world, 0), true)
+  sendRelayCommand(world, outlet(world, 0), true)
   advanceTo(world, 95_000)
   expect(state(world)).toBe('booting')
   advanceTo(world, 110_000)
@@ -239,11 +240,11 @@ test('a boot can fail, be slow or be interrupted, which cancels its scheduled ev
 
 test('hosts can be moved to other outlets, and outlets can be renamed', () => {
   const world = createWorld(homeLab())
-  relay(world, outlet(world, 3), false)
+  sendRelayCommand(world, outlet(world, 3), false)
   does(world, { kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 3 }] })
   expect(state(world)).toBe('off')
   expect(readOutlet(world, outlet(world, 0)).watts).toBe(0)
-  relay(world, outlet(world, 0), false)
+  sendRelayCommand(world, outlet(world, 0), false)
   does(world, { kind: 'replug', host: 'pve1', supplies: [] })
   expect(state(world)).toBe('booting')
   does(world, { kind: 'rename-outlet', strip: 'strip', outlet: 0, alias: 'lamp' })
@@ -268,7 +269,7 @@ test('an impossible action is refused and changes nothing', () => {
     'no-such-outlet',
     'no-such-outlet',
   ])
-  relay(world, outlet(world, 0), false)
+  sendRelayCommand(world, outlet(world, 0), false)
   expect(act(world, { kind: 'hang', host: 'pve1' })).toMatchObject({ ok: false, code: 'not-possible-now' })
   expect(() => advanceTo(world, -1)).toThrow(RangeError)
   expect(() => hasPower(world, 'pve9')).toThrow(RangeError)
@@ -279,9 +280,9 @@ test('an impossible action is refused and changes nothing', () => {
 test('a copy of the world is independent of the original, and the logs are bounded', () => {
   const world = createWorld(homeLab())
   const copy = structuredClone(world)
-  relay(copy, outlet(copy, 0), false)
+  sendRelayCommand(copy, outlet(copy, 0), false)
   expect(hasPower(world, 'pve1')).toBe(true)
-  for (let i = 0; i <= RECORD_LIMIT; i += 1) relay(world, outlet(world, 0), i % 2 === 1)
+  for (let i = 0; i <= RECORD_LIMIT; i += 1) sendRelayCommand(world, outlet(world, 0), i % 2 === 1)
   expect(world.switchings).toHaveLength(RECORD_LIMIT)
   expect(world.forgotten).toBe(1)
 })

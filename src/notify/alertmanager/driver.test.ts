@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import { fromUrl, schema } from './driver.ts'
 
 const MIN = { servers: ['http://10.0.0.5:9093/'] }
@@ -51,7 +51,7 @@ describe('a short URL', () => {
       settings: {
         servers: ['https://am.lan/alerts'],
         user: 'me',
-        password: expect.any(Disclosed),
+        password: expect.any(InMemorySecret),
         firingFor: 300_000,
       },
     })

@@ -1,18 +1,18 @@
 import { z } from 'zod'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import { duration, secret } from '../../config/values.ts'
-import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../ports/notifier.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import { pinning } from '../../tls/pinning.ts'
-import { decoded, serverAddress } from '../addresses.ts'
-import { wrong } from '../short-url.ts'
+import { serverAddress, tryDecode } from '../addresses.ts'
+import { invalidShortUrl } from '../short-url.ts'
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
 const MAX_SERVERS = 8
 
 /** The settings that are not secret. They are also used to validate a short URL. */
-const inTheOpen = {
+const publicSettings = {
   servers: z
     .array(serverAddress())
     .min(1, 'at least one address is expected')
@@ -39,12 +39,12 @@ const inTheOpen = {
     ),
 }
 
-const openSchema = z.strictObject(inTheOpen)
+const publicSchema = z.strictObject(publicSettings)
 
 /** The configuration of an `alertmanager` channel. */
 export const schema = z
   .strictObject({
-    ...inTheOpen,
+    ...publicSettings,
     password: secret().optional().describe('The password of `user`, as a secret.'),
     token: secret('token').optional().describe('Sent as `Authorization: Bearer TOKEN`, instead of user and password.'),
   })
@@ -83,18 +83,22 @@ export const alertmanagerDriver = {
 } satisfies ChannelDriver<AlertmanagerSettings>
 
 /** Parses `alertmanager://user:password@host:9093/path`, which uses http, or `alertmanagers://`, which uses https. */
-export function fromUrl(url: URL): FromUrl<AlertmanagerSettings> {
-  if (url.search !== '' || url.hash !== '') return wrong('nothing is expected after the path')
-  if (url.host === '') return wrong('the host of an Alertmanager is expected')
-  const user = decoded(url.username)
-  const password = decoded(url.password)
-  if (user === undefined || password === undefined) return wrong('the user or the password is not percent-encoded')
-  if ((user === '') !== (password === '')) return wrong('user and password must be set together')
+export function fromUrl(url: URL): ShortUrlResult<AlertmanagerSettings> {
+  if (url.search !== '' || url.hash !== '') return invalidShortUrl('nothing is expected after the path')
+  if (url.host === '') return invalidShortUrl('the host of an Alertmanager is expected')
+  const user = tryDecode(url.username)
+  const password = tryDecode(url.password)
+  if (user === undefined || password === undefined)
+    return invalidShortUrl('the user or the password is not percent-encoded')
+  if ((user === '') !== (password === '')) return invalidShortUrl('user and password must be set together')
   const scheme = url.protocol === 'alertmanagers:' ? 'https' : 'http'
-  const parsed = openSchema.safeParse({
+  const parsed = publicSchema.safeParse({
     servers: [`${scheme}://${url.host}${url.pathname}`],
     ...(user === '' ? {} : { user }),
   })
-  if (!parsed.success) return wrong(parsed.error.issues.map(({ message }) => message).join('; '))
-  return { ok: true, settings: { ...parsed.data, ...(password === '' ? {} : { password: new Disclosed(password) }) } }
+  if (!parsed.success) return invalidShortUrl(parsed.error.issues.map(({ message }) => message).join('; '))
+  return {
+    ok: true,
+    settings: { ...parsed.data, ...(password === '' ? {} : { password: new InMemorySecret(password) }) },
+  }
 }

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { closedPort } from '../../../test/sockets/listeners.ts'
-import { Disclosed, Secret } from '../../config/secret.ts'
-import { AlertmanagerManners } from '../../lab/servers/channels/alertmanager.ts'
+import { InMemorySecret, Secret } from '../../config/secret.ts'
+import { AlertmanagerEmulator } from '../../lab/servers/channels/alertmanager.ts'
 import { ChannelServer } from '../../lab/servers/channels/channel-server.ts'
 import type { Message, SendOutcome } from '../../ports/notifier.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
@@ -15,7 +15,7 @@ afterEach(async () => {
 })
 
 async function alertmanager() {
-  const manners = new AlertmanagerManners()
+  const manners = new AlertmanagerEmulator()
   const server = await ChannelServer.open(manners)
   open.push(server)
   return { manners, server }
@@ -71,10 +71,12 @@ describe('pushing', () => {
     const { manners, server } = await alertmanager()
     const basic = `Basic ${Buffer.from('me:hunter2').toString('base64')}`
     manners.authorization = basic
-    expect(await send([server.url], { user: 'me', password: new Disclosed('hunter2') })).toMatchObject({ ok: true })
+    expect(await send([server.url], { user: 'me', password: new InMemorySecret('hunter2') })).toMatchObject({
+      ok: true,
+    })
     manners.authorization = 'Bearer hunter2'
-    expect(await send([server.url], { token: new Disclosed('hunter2') })).toMatchObject({ ok: true })
-    const wrong = await send([server.url], { token: new Disclosed('hunter3') })
+    expect(await send([server.url], { token: new InMemorySecret('hunter2') })).toMatchObject({ ok: true })
+    const wrong = await send([server.url], { token: new InMemorySecret('hunter3') })
     expect(wrong).toMatchObject({ ok: false, code: 'credentials-refused' })
     expect(JSON.stringify(wrong)).not.toContain('hunter3')
     const token = new Secret({ env: 'NO_SUCH_TOKEN_OF_ALERTMANAGER' })

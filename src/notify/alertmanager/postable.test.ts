@@ -2,13 +2,13 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
-import { acceptable, postables } from './postable.ts'
+import { sanitizeLabels, toPostableAlerts } from './postable.ts'
 
 const NOW = Date.UTC(2026, 2, 1, 3, 0)
 const HOUR = 3_600_000
 const OPTIONS = { nowMs: NOW, firingForMs: 6 * HOUR, plain: false }
 const only = (message: Parameters<typeof sampleMessage>[0], options = OPTIONS) => {
-  const all = postables(sampleMessage(message), options)
+  const all = toPostableAlerts(sampleMessage(message), options)
   expect(all).toHaveLength(1)
   return all[0] as (typeof all)[number]
 }
@@ -22,15 +22,15 @@ describe('labels', () => {
           maxKeys: 8,
         }),
         (labels) => {
-          expect(acceptable(labels)).toEqual(labels)
-          expect(fingerprintOf(acceptable(labels))).toBe(fingerprintOf(labels))
+          expect(sanitizeLabels(labels)).toEqual(labels)
+          expect(fingerprintOf(sanitizeLabels(labels))).toBe(fingerprintOf(labels))
         },
       ),
     )
   })
 
   it('invalid label names are sanitized without losing a value', () => {
-    expect(acceptable({ 'a.b': '1', a_b: '2', 'a-b': '3', '1': '4', '': '5', ü: '6', empty: '' })).toEqual({
+    expect(sanitizeLabels({ 'a.b': '1', a_b: '2', 'a-b': '3', '1': '4', '': '5', ü: '6', empty: '' })).toEqual({
       a_b: '2',
       a_b_2: '1',
       a_b_3: '3',
@@ -42,7 +42,7 @@ describe('labels', () => {
       fc.property(
         fc.dictionary(fc.string({ unit: fc.constantFrom(...'aB1_.-"ä🔥') }), fc.string({ minLength: 1 })),
         (labels) => {
-          const found = acceptable(labels)
+          const found = sanitizeLabels(labels)
           expect(Object.values(found).sort()).toEqual(Object.values(labels).sort())
           for (const key of Object.keys(found)) expect(key).toMatch(/^[A-Za-z_][A-Za-z0-9_]*$/)
         },
@@ -52,7 +52,7 @@ describe('labels', () => {
 
   it('a label may have the name of an Object property', () => {
     const labels = JSON.parse('{"__proto__":"x","constructor":"y"}')
-    expect(Object.entries(acceptable(labels))).toEqual(Object.entries(labels))
+    expect(Object.entries(sanitizeLabels(labels))).toEqual(Object.entries(labels))
   })
 })
 
@@ -124,7 +124,7 @@ describe('posted alerts', () => {
 
   it('a digest is posted as all of its alerts', () => {
     const alerts = [sampleAlert(), sampleAlert({ labels: { alertname: 'Other' } })]
-    expect(postables(sampleMessage({ kind: 'digest', alerts }), OPTIONS)).toHaveLength(2)
+    expect(toPostableAlerts(sampleMessage({ kind: 'digest', alerts }), OPTIONS)).toHaveLength(2)
   })
 
   it('invalid timestamps are replaced by ones that can be serialized', () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { z } from 'zod'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import type { SendRequest } from '../../ports/notifier.ts'
 import { never, refusalOf } from '../testing/faults.ts'
 import { hostileMessage } from '../testing/hostile-message.ts'
@@ -158,7 +158,7 @@ describe('a failing program', () => {
 
 describe('secrets', () => {
   it('secrets reach the program as variables and appear in no error message', async () => {
-    const env = { PIN: new Disclosed('hunter2'), MODEM: '/dev/ttyUSB0' }
+    const env = { PIN: new InMemorySecret('hunter2'), MODEM: '/dev/ttyUSB0' }
     const siren = await channel('printf "%s" "$PIN $MODEM" > $dir/got; echo "wrong pin $PIN" >&2; exit 77', { env })
     const outcome = refusalOf(await siren.send(rich, never))
     expect(outcome.sentence).toBe('the program exited with code 77: wrong pin ***')
@@ -168,7 +168,10 @@ describe('secrets', () => {
   it('a missing or invalid secret prevents the program from running', async () => {
     const { env } = schema.parse({ command: ['a'], env: { PIN: { env: 'NO_SUCH_PIN' } } })
     const missing = await (await channel('printf x > $dir/ran', { env })).send(rich, never)
-    const odd = await (await channel('printf x > $dir/ran', { env: { PIN: new Disclosed('a\0b') } })).send(rich, never)
+    const odd = await (await channel('printf x > $dir/ran', { env: { PIN: new InMemorySecret('a\0b') } })).send(
+      rich,
+      never,
+    )
     for (const outcome of [missing, odd]) expect(outcome).toMatchObject({ code: 'secret-missing', advice: 'later' })
     expect(existsSync(join(dir, 'ran'))).toBe(false)
   })

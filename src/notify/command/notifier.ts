@@ -1,11 +1,11 @@
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import type { Message, Notifier, NotifyFailure, SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { secretWords } from '../../process/configured-words.ts'
-import { lastWords } from '../../process/last-words.ts'
+import { secretArguments } from '../../process/configured-words.ts'
+import { lastOutputLine } from '../../process/last-words.ts'
 import { type ChildOutcome, runChild } from '../../process/run-child.ts'
 import { refused, withSecrets } from '../outcome.ts'
 import { payloadText } from '../payload.ts'
-import { cutBytes, plainText, titleLine } from '../wording.ts'
+import { plainText, titleLine, truncateBytes } from '../wording.ts'
 import type { CommandSettings } from './driver.ts'
 
 const MAX_OUTPUT_BYTES = 64 * 1024
@@ -55,7 +55,7 @@ export class CommandNotifier implements Notifier {
         signal,
         env: { ...env, ...environmentOf(message) },
       })
-      return judge(outcome, [...secrets, ...secretWords(args)])
+      return classifyExit(outcome, [...secrets, ...secretArguments(args)])
     })
   }
 
@@ -64,10 +64,10 @@ export class CommandNotifier implements Notifier {
   }
 }
 
-function judge(outcome: ChildOutcome, secrets: readonly string[]): SendOutcome {
+function classifyExit(outcome: ChildOutcome, secrets: readonly string[]): SendOutcome {
   const { end } = outcome
   const failed = (code: NotifyFailure, advice: 'later' | 'never', what: string, mayHaveArrived: boolean) => {
-    const words = lastWords(outcome, secrets)
+    const words = lastOutputLine(outcome, secrets)
     return refused(code, advice, words === '' ? what : `${what}: ${words}`, { mayHaveArrived })
   }
   if (end.kind === 'not-started') {
@@ -75,7 +75,7 @@ function judge(outcome: ChildOutcome, secrets: readonly string[]): SendOutcome {
   }
   if (outcome.aborted) return failed('aborted', 'later', 'the program was stopped before it finished', true)
   if (outcome.timedOut) {
-    return failed('timeout', 'later', `the program timed out after ${spell(outcome.durationMs)}`, true)
+    return failed('timeout', 'later', `the program timed out after ${durationText(outcome.durationMs)}`, true)
   }
   if (end.kind !== 'exited') {
     const by = end.kind === 'signalled' ? ` by ${end.signal}` : ''
@@ -100,6 +100,6 @@ export function environmentOf(message: Message): Readonly<Record<string, string>
     WATCHDOG_ALERT_SEVERITY: severity,
     WATCHDOG_ALERT_KIND: kind,
     WATCHDOG_ALERT_KEY: key,
-    WATCHDOG_ALERT_TEXT: cutBytes(plainText(message), TEXT_MAX_BYTES),
+    WATCHDOG_ALERT_TEXT: truncateBytes(plainText(message), TEXT_MAX_BYTES),
   }
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { discordDriver, schema } from './driver.ts'
-import { webhookAt } from './notifier.ts'
+import { parseWebhook } from './notifier.ts'
 
 const webhook = { env: 'WEBHOOK' }
 
@@ -85,11 +85,11 @@ describe('a webhook', () => {
       'https://discord.com/api/v10/webhooks/1/t?wait=true&thread_id=2',
     ],
   ])('the webhook %s posts to %s', (text, address) => {
-    expect(webhookAt(text, undefined)?.address('', { wait: 'true' })).toBe(address)
+    expect(parseWebhook(text, undefined)?.address('', { wait: 'true' })).toBe(address)
   })
 
   it('the configured thread overrides the one in the webhook URL', () => {
-    expect(webhookAt('https://d/api/webhooks/1/t?thread_id=2', '3')?.address('/messages/4')).toBe(
+    expect(parseWebhook('https://d/api/webhooks/1/t?thread_id=2', '3')?.address('/messages/4')).toBe(
       'https://d/api/v10/webhooks/1/t/messages/4?thread_id=3',
     )
   })

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import { duration, secret } from '../../config/values.ts'
-import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../ports/notifier.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import { optionsOf } from '../short-url.ts'
 
@@ -64,7 +64,7 @@ const NAMES = { thread_id: 'thread', username: 'username', avatar: 'avatar', ava
 const IGNORED = ['title', 'color', 'colorerror', 'colorwarn', 'colorinfo', 'colordebug', 'splitlines', 'json']
 
 /** Parses shoutrrr's `discord://TOKEN@ID?thread_id=...`, with the optional parameters `username` and `avatar`. */
-export function fromUrl(url: URL): FromUrl<DiscordSettings> {
+export function fromUrl(url: URL): ShortUrlResult<DiscordSettings> {
   const { hostname: id, username: token } = url
   if (!/^\d+$/.test(id) || !/^[\w-]+$/.test(token)) {
     return { ok: false, sentence: 'discord://TOKEN@ID is expected, the two parts of the URL of a webhook' }
@@ -77,6 +77,6 @@ export function fromUrl(url: URL): FromUrl<DiscordSettings> {
     const [issue] = parsed.error.issues
     return { ok: false, sentence: `${String(issue?.path[0])}: ${issue?.message}` }
   }
-  const webhook = new Disclosed(`https://discord.com/api/webhooks/${id}/${token}`)
+  const webhook = new InMemorySecret(`https://discord.com/api/webhooks/${id}/${token}`)
   return { ok: true, settings: { ...parsed.data, webhook } }
 }

@@ -55,7 +55,7 @@ describe('an edit', () => {
 
   it('a Discord edit succeeds if a surplus post is already gone', async () => {
     const ref = await sent({ message: messageOf(2) })
-    bench.manners.takeAway(JSON.parse(ref).ids[1])
+    bench.manners.deleteMessage(JSON.parse(ref).ids[1])
     expect(await bench.send({ message: messageOf(1), edit: ref })).toMatchObject({ ok: true })
   })
 
@@ -75,7 +75,7 @@ describe('an edit', () => {
 
   it('editing a deleted Discord message advises sending a new one', async () => {
     const ref = await sent({ message: messageOf(2) })
-    bench.manners.takeAway(JSON.parse(ref).ids[1])
+    bench.manners.deleteMessage(JSON.parse(ref).ids[1])
     const refusal = refusalIn(await bench.send({ message: messageOf(2), edit: ref }))
     expect(refusal).toMatchObject({ code: 'not-found', advice: 'anew' })
     expect(refusal.progress).toBeUndefined()
@@ -93,7 +93,7 @@ describe('an edit', () => {
 
   it.each(['foreign', 'old'] as const)('an edit of a message that is %s is sent as a new message', async (why) => {
     const ref = await sent()
-    bench.manners.fix(JSON.parse(ref).ids[0], why)
+    bench.manners.blockEdits(JSON.parse(ref).ids[0], why)
     expect(refusalIn(await bench.send({ edit: ref }))).toMatchObject({ advice: 'anew' })
   })
 
@@ -129,7 +129,7 @@ describe('reading back', () => {
     const { notifier, manners } = bench
     const ref = await sent({ message: messageOf(2) })
     expect(await notifier.readBack(ref, never)).toEqual({ ok: true, found: true })
-    manners.takeAway(JSON.parse(ref).ids[1])
+    manners.deleteMessage(JSON.parse(ref).ids[1])
     expect(await notifier.readBack(ref, never)).toEqual({ ok: true, found: false })
     expect(await notifier.readBack('garbage', never)).toEqual({ ok: true, found: false })
   })

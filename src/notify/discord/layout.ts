@@ -1,11 +1,11 @@
 import type { Message, MessageAlert } from '../../ports/notifier.ts'
-import { asItIs, type Escape, longestBeginning, startsLine } from '../fit.ts'
+import { type Escape, escapeAndTruncate, noEscape, startsLine } from '../fit.ts'
 import { linesWithoutLinks, links } from '../links.ts'
-import { type Part, packed, share, written } from '../parts.ts'
-import { alertLines, COLOURS, isAllInTitle, isMoment, mark, oneLine, titleLine } from '../wording.ts'
+import { mapLazily, type Part, packIntoGroups, sizePerAlert } from '../parts.ts'
+import { alertLines, COLOURS, isAllInTitle, isValidTimestamp, oneLine, severityLabel, titleLine } from '../wording.ts'
 
 const MAX_EMBEDS = 10
-const MAX_IN_EMBEDS = 6000
+const MAX_TOTAL_EMBED_LENGTH = 6000
 const MAX_CONTENT = 2000
 
 /** The body of a post. In an edit, an empty `content` or `embeds` clears the previous value. */
@@ -26,10 +26,10 @@ export function partsFrom(from: number, layout: Layout): Iterable<Part<Post>> {
 }
 
 function* richParts(from: number, { message, mention }: Layout): Generator<Part<Post>> {
-  const max = share(message.alerts.length, { total: 30_000, min: 580, max: 5900 })
-  const embeds = written(message.alerts.slice(from), (alert) => embedOf(alert, message, max))
+  const max = sizePerAlert(message.alerts.length, { total: 30_000, min: 580, max: 5900 })
+  const embeds = mapLazily(message.alerts.slice(from), (alert) => embedOf(alert, message, max))
   let isFirst = from === 0
-  for (const group of packed(embeds, { count: MAX_EMBEDS, size: MAX_IN_EMBEDS, sizeOf })) {
+  for (const group of packIntoGroups(embeds, { count: MAX_EMBEDS, size: MAX_TOTAL_EMBED_LENGTH, sizeOf })) {
     const { text, mentions } = headOf(message, mention, isFirst, false)
     yield { alerts: group.length, body: { content: text, embeds: group, allowed_mentions: mentions } }
     isFirst = false
@@ -40,12 +40,12 @@ function* plainParts(from: number, { message, mention }: Layout): Generator<Part
   const first = headOf(message, mention, true, true)
   const next = headOf(message, mention, false, true)
   const room = MAX_CONTENT - Math.max(first.text.length, next.text.length)
-  const max = share(message.alerts.length, { total: 10_000, min: 300, max: room - 2 })
-  const texts = written(message.alerts.slice(from), (alert) => {
-    return longestBeginning(plainAlert(alert, message), max, asText)
+  const max = sizePerAlert(message.alerts.length, { total: 10_000, min: 300, max: room - 2 })
+  const texts = mapLazily(message.alerts.slice(from), (alert) => {
+    return escapeAndTruncate(plainAlert(alert, message), max, escapeMarkdown)
   })
   let head = from === 0 ? first : next
-  for (const group of packed(texts, { count: MAX_CONTENT, size: room, sizeOf: (text) => text.length + 2 })) {
+  for (const group of packIntoGroups(texts, { count: MAX_CONTENT, size: room, sizeOf: (text) => text.length + 2 })) {
     const content = [head.text, ...group].join('\n\n')
     yield { alerts: group.length, body: { content, embeds: [], allowed_mentions: head.mentions } }
     head = next
@@ -53,12 +53,12 @@ function* plainParts(from: number, { message, mention }: Layout): Generator<Part
 }
 
 function plainAlert(alert: MessageAlert, message: Message): string {
-  const head = isAllInTitle(message) ? [] : [oneLine(`${mark(alert)} ${alert.summary}`)]
+  const head = isAllInTitle(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
   return [...head, ...alertLines(alert, message)].join('\n')
 }
 
 const MAX_TITLE = 300
-const MAX_LATE = 300
+const MAX_DELAY_NOTE_LENGTH = 300
 
 /**
  * The API's list of allowed mentions. It is always sent, because Discord otherwise pings everyone named in the text.
@@ -69,7 +69,7 @@ type AllowedMentions = {
   readonly users: readonly string[]
 }
 
-export const NOBODY: AllowedMentions = { parse: [], roles: [], users: [] }
+export const NO_MENTIONS: AllowedMentions = { parse: [], roles: [], users: [] }
 
 export type Head = { readonly text: string; readonly mentions: AllowedMentions }
 
@@ -77,15 +77,19 @@ export type Head = { readonly text: string; readonly mentions: AllowedMentions }
 function headOf(message: Message, mention: readonly string[], isFirst: boolean, titled: boolean): Head {
   const title = titled || !isAllInTitle(message) || message.kind !== 'alerts' ? titleLine(message) : ''
   if (!isFirst)
-    return { text: `**${longestBeginning(titleLine(message), MAX_TITLE, asText)}** (continued)`, mentions: NOBODY }
-  const pinged = rings(message) ? [...new Set(mention)] : []
-  const bold = title === '' ? '' : `**${longestBeginning(title, MAX_TITLE, asText)}**`
-  const late = message.late === undefined ? '' : longestBeginning(oneLine(message.late), MAX_LATE, asText)
+    return {
+      text: `**${escapeAndTruncate(titleLine(message), MAX_TITLE, escapeMarkdown)}** (continued)`,
+      mentions: NO_MENTIONS,
+    }
+  const pinged = shouldMention(message) ? [...new Set(mention)] : []
+  const bold = title === '' ? '' : `**${escapeAndTruncate(title, MAX_TITLE, escapeMarkdown)}**`
+  const late =
+    message.late === undefined ? '' : escapeAndTruncate(oneLine(message.late), MAX_DELAY_NOTE_LENGTH, escapeMarkdown)
   const first = [...pinged.map(pingOf), bold].filter((word) => word !== '').join(' ')
-  return { text: [first, late].filter((line) => line !== '').join('\n'), mentions: allowed(pinged) }
+  return { text: [first, late].filter((line) => line !== '').join('\n'), mentions: allowedMentions(pinged) }
 }
 
-function rings({ kind, status }: Message): boolean {
+function shouldMention({ kind, status }: Message): boolean {
   return kind === 'test' || (kind === 'alerts' && status === 'firing')
 }
 
@@ -95,7 +99,7 @@ function pingOf(mention: string): string {
   return kind === 'role' ? `<@&${id}>` : `<@${id}>`
 }
 
-function allowed(mentions: readonly string[]): AllowedMentions {
+function allowedMentions(mentions: readonly string[]): AllowedMentions {
   const idsOf = (kind: string) => mentions.flatMap((mention) => mention.match(`^${kind}:(\\d+)$`)?.[1] ?? [])
   const all = mentions.some((mention) => !mention.includes(':'))
   return { parse: all ? ['everyone'] : [], roles: idsOf('role'), users: idsOf('user') }
@@ -120,8 +124,8 @@ type Embed = {
 
 /** Renders one alert as an embed with at most `max` characters in total. `max` must be at least 500. */
 export function embedOf(alert: MessageAlert, message: Message, max: number): Embed {
-  const title = longestBeginning(oneLine(`${mark(alert)} ${alert.summary}`), MAX.title, asText)
-  const footer = longestBeginning(oneLine(`${message.sender} · incident ${alert.incident}`), MAX_FOOTER, asItIs)
+  const title = escapeAndTruncate(oneLine(`${severityLabel(alert)} ${alert.summary}`), MAX.title, escapeMarkdown)
+  const footer = escapeAndTruncate(oneLine(`${message.sender} · incident ${alert.incident}`), MAX_FOOTER, noEscape)
   const left = max - title.length - footer.length
   const linked = linkLine(alert, left / 3)
   const fields = fieldsOf(alert, Math.floor(left / 3))
@@ -130,11 +134,11 @@ export function embedOf(alert: MessageAlert, message: Message, max: number): Emb
   const atMs = alert.endsMs ?? alert.startsMs
   return {
     title,
-    description: `${longestBeginning(lines, Math.min(left - used, MAX.description - linked.length), asText)}${linked}`,
+    description: `${escapeAndTruncate(lines, Math.min(left - used, MAX.description - linked.length), escapeMarkdown)}${linked}`,
     color: alert.status === 'resolved' ? COLOURS.resolved : COLOURS[alert.severity],
     fields,
     footer: { text: footer },
-    ...(isMoment(atMs) ? { timestamp: new Date(atMs).toISOString() } : {}),
+    ...(isValidTimestamp(atMs) ? { timestamp: new Date(atMs).toISOString() } : {}),
   }
 }
 
@@ -160,8 +164,8 @@ function fieldsOf({ labels }: MessageAlert, room: number): Field[] {
   let used = 0
   for (const [label, content] of Object.entries(labels)) {
     if (label === 'alertname' || label === 'severity') continue
-    const name = longestBeginning(oneLine(label), Math.min(MAX.name, Math.floor(room / 2)), asText)
-    const value = longestBeginning(oneLine(content), Math.min(MAX.value, Math.floor(room / 2)), asText)
+    const name = escapeAndTruncate(oneLine(label), Math.min(MAX.name, Math.floor(room / 2)), escapeMarkdown)
+    const value = escapeAndTruncate(oneLine(content), Math.min(MAX.value, Math.floor(room / 2)), escapeMarkdown)
     if (name === '' || value === '') continue
     used += name.length + value.length
     if (used > room || fields.length === MAX.fields) break
@@ -171,16 +175,16 @@ function fieldsOf({ labels }: MessageAlert, room: number): Field[] {
 }
 
 /** These characters can start markup, a mention (`<@1>`, `@everyone`), a masked link or a custom emoji (`<:x:1>`). */
-const ANYWHERE = new Set('\\*_~|`[]<>@')
+const MARKUP_CHARACTERS = new Set('\\*_~|`[]<>@')
 /** At the start of a line, these characters begin a heading, subtext or a list. */
-const AT_LINE_START = new Set('#-+')
+const LINE_START_MARKUP = new Set('#-+')
 
 /**
  * Escapes untrusted text so that Discord shows it literally (https://support.discord.com/hc/en-us/articles/210298617).
  */
-const asText: Escape = (character, at, text) => {
-  if (ANYWHERE.has(character)) return `\\${character}`
-  if (AT_LINE_START.has(character) && startsLine(at, text)) return `\\${character}`
+const escapeMarkdown: Escape = (character, at, text) => {
+  if (MARKUP_CHARACTERS.has(character)) return `\\${character}`
+  if (LINE_START_MARKUP.has(character) && startsLine(at, text)) return `\\${character}`
   // Escaping the colon prevents a URL from becoming a link.
   if (character === ':' && text.startsWith('://', at)) return '\\:'
   return character

@@ -1,8 +1,24 @@
 import { parseJsonObject } from '../../core/json.ts'
-import { type HttpAnswer, type HttpCall, type HttpFailure, httpCall } from '../../http-client/call.ts'
+import { type HttpCall, type HttpFailure, type HttpResponse, httpCall } from '../../http-client/call.ts'
 import type { Notifier, ReadBack, SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { fewWords, finalIfPlain, refused, refusedBy, resendIfFinal, unanswered, withSecrets } from '../outcome.ts'
-import { isAllSent, type Posted, type Refusal, readProgress, rest, sendParts, stoppedAt } from '../parts.ts'
+import {
+  failureFromStatus,
+  finalIfPlain,
+  noResponse,
+  redactedExcerpt,
+  refused,
+  resendIfFinal,
+  withSecrets,
+} from '../outcome.ts'
+import {
+  failureWithProgress,
+  isAllSent,
+  type PostResult,
+  type Refusal,
+  readProgress,
+  sendParts,
+  waitForRateLimit,
+} from '../parts.ts'
 import type { DiscordSettings } from './driver.ts'
 import { type Post, partsFrom } from './layout.ts'
 
@@ -29,8 +45,8 @@ export class DiscordNotifier implements Notifier {
     return withSecrets(async () => {
       const webhook = this.#webhook()
       if (webhook === undefined) return refused('rejected', 'later', WEBHOOK_EXPECTED)
-      const waiting = await rest(this.#client.restMs, signal)
-      if (waiting !== undefined) return stoppedAt(waiting, readProgress(request.progress))
+      const waiting = await waitForRateLimit(this.#client.restMs, signal)
+      if (waiting !== undefined) return failureWithProgress(waiting, readProgress(request.progress))
       return this.#sendTo(webhook, request, signal)
     })
   }
@@ -68,17 +84,17 @@ export class DiscordNotifier implements Notifier {
       return resendIfFinal(await this.#client.edit(webhook, id, body, signal), plain)
     }
     const { progress, stopped } = await sendParts(parts, before, post, { withinMs: timeout, signal, now: this.#now })
-    if (stopped !== undefined) return stoppedAt(finalIfPlain(stopped, plain), progress)
+    if (stopped !== undefined) return failureWithProgress(finalIfPlain(stopped, plain), progress)
     // An edited message may need fewer posts than it had.
     for (const id of old.slice(progress.ids.length)) {
       const kept = await this.#client.remove(webhook, id, signal)
-      if (kept?.advice === 'later') return stoppedAt(kept, progress)
+      if (kept?.advice === 'later') return failureWithProgress(kept, progress)
     }
     return { ok: true, ref: JSON.stringify(progress) }
   }
 
   #webhook(): Webhook | undefined {
-    return webhookAt(this.#settings.webhook.reveal(), this.#settings.thread)
+    return parseWebhook(this.#settings.webhook.reveal(), this.#settings.thread)
   }
 }
 
@@ -98,7 +114,7 @@ const PATH = /^(.*\/api)(?:\/v\d+)?\/webhooks\/(\d+)\/([\w-]+)\/?$/
  * Discord displays defaults to version 6, where `retry_after` is in milliseconds. Any host is allowed, to support
  * proxies.
  */
-export function webhookAt(text: string, thread: string | undefined): Webhook | undefined {
+export function parseWebhook(text: string, thread: string | undefined): Webhook | undefined {
   const url = URL.parse(text.trim())
   const [, root, id, token] = PATH.exec(url?.pathname ?? '') ?? []
   if (url === null || !/^https?:$/.test(url.protocol) || token === undefined) return undefined
@@ -119,7 +135,7 @@ const USER_AGENT = 'DiscordBot (proxmox-watchdog, 0.1)'
 class DiscordClient {
   readonly #settings: DiscordSettings
   readonly #now: () => number
-  #restUntil = 0
+  #rateLimitedUntil = 0
 
   constructor(settings: DiscordSettings, now: () => number) {
     this.#settings = settings
@@ -128,40 +144,43 @@ class DiscordClient {
 
   /** The number of milliseconds until the rate limit allows the next request. */
   get restMs(): number {
-    return Math.max(0, this.#restUntil - this.#now())
+    return Math.max(0, this.#rateLimitedUntil - this.#now())
   }
 
-  async post(webhook: Webhook, post: Post, signal: AbortSignal): Promise<Posted> {
+  async post(webhook: Webhook, post: Post, signal: AbortSignal): Promise<PostResult> {
     const { username, avatar } = this.#settings
     const body = JSON.stringify({ username, avatar_url: avatar, ...post })
     // Without `wait`, Discord does not report an error if it fails to save the message.
     const answer = await this.#call({ method: 'POST', url: webhook.address('', { wait: 'true' }), body }, signal)
-    return postedOf(answer, webhook.token)
+    return toPostResult(answer, webhook.token)
   }
 
   /** Edits a post. A permanent failure may apply only to the edit, so callers pass the result to `resendIfFinal`. */
-  async edit(webhook: Webhook, id: string, post: Post, signal: AbortSignal): Promise<Posted> {
+  async edit(webhook: Webhook, id: string, post: Post, signal: AbortSignal): Promise<PostResult> {
     const call = { method: 'PATCH', url: webhook.address(`/messages/${id}`), body: JSON.stringify(post) } as const
-    return postedOf(await this.#call(call, signal), webhook.token)
+    return toPostResult(await this.#call(call, signal), webhook.token)
   }
 
   /** Deletes a post and returns the failure, if any. A post that is already gone counts as deleted. */
   async remove(webhook: Webhook, id: string, signal: AbortSignal): Promise<Refusal | undefined> {
     const answer = await this.#call({ method: 'DELETE', url: webhook.address(`/messages/${id}`) }, signal)
-    return removalOf(answer, webhook.token)
+    return deletionFailure(answer, webhook.token)
   }
 
   async find(webhook: Webhook, id: string, signal: AbortSignal): Promise<boolean | Refusal> {
     const answer = await this.#call({ method: 'GET', url: webhook.address(`/messages/${id}`) }, signal)
-    const posted = postedOf(answer, webhook.token)
+    const posted = toPostResult(answer, webhook.token)
     return posted.ok || (isGone(posted) ? false : posted)
   }
 
-  async #call(call: Pick<HttpCall, 'method' | 'url' | 'body'>, signal: AbortSignal): Promise<HttpAnswer | HttpFailure> {
+  async #call(
+    call: Pick<HttpCall, 'method' | 'url' | 'body'>,
+    signal: AbortSignal,
+  ): Promise<HttpResponse | HttpFailure> {
     const headers: Record<string, string> = { 'user-agent': USER_AGENT }
     if (call.body !== undefined) headers['content-type'] = 'application/json'
     const answer = await httpCall({ ...call, headers, timeoutMs: this.#settings.timeout, signal })
-    if (answer.ok) this.#restUntil = this.#now() + restMs(answer)
+    if (answer.ok) this.#rateLimitedUntil = this.#now() + restMs(answer)
     return answer
   }
 }
@@ -169,7 +188,7 @@ class DiscordClient {
 /** The API's error codes are documented at https://docs.discord.com/developers/topics/opcodes-and-status-codes#json */
 const CODE = { channel: 10_003, message: 10_008, edits: 30_046, announced: 20_022, forum: 220_001, archived: 50_083 }
 
-type Said = {
+type DiscordResponse = {
   readonly id?: unknown
   readonly code?: unknown
   readonly message?: unknown
@@ -179,8 +198,8 @@ type Said = {
 /**
  * Interprets the response to a post or an edit. A 200 without a message ID is a failure, because delivery is uncertain.
  */
-function postedOf(answer: HttpAnswer | HttpFailure, token: string): Posted {
-  if (!answer.ok) return unanswered(answer)
+function toPostResult(answer: HttpResponse | HttpFailure, token: string): PostResult {
+  if (!answer.ok) return noResponse(answer)
   const said = bodyOf(answer)
   if (answer.status !== 200) return refusalOf(answer, said, token)
   if (typeof said?.id !== 'string' || !/^\d+$/.test(said.id)) {
@@ -191,8 +210,8 @@ function postedOf(answer: HttpAnswer | HttpFailure, token: string): Posted {
 }
 
 /** Interprets the response to a deletion. Returns undefined if the post no longer exists. */
-function removalOf(answer: HttpAnswer | HttpFailure, token: string): Refusal | undefined {
-  if (!answer.ok) return unanswered(answer)
+function deletionFailure(answer: HttpResponse | HttpFailure, token: string): Refusal | undefined {
+  if (!answer.ok) return noResponse(answer)
   if (answer.status === 204) return undefined
   const refusal = refusalOf(answer, bodyOf(answer), token)
   return isGone(refusal) ? undefined : refusal
@@ -204,15 +223,15 @@ function isGone({ code, advice }: Refusal): boolean {
 }
 
 /** Returns how long to wait after this response, either because of a 429 or because the rate limit bucket is empty. */
-function restMs(answer: HttpAnswer): number {
+function restMs(answer: HttpResponse): number {
   if (answer.status === 429) return retryMs(answer, bodyOf(answer))
   const isEmpty = header(answer, 'x-ratelimit-remaining') === '0'
   return isEmpty ? (secondsAsMs(Number(header(answer, 'x-ratelimit-reset-after') ?? 0)) ?? 0) : 0
 }
 
-function refusalOf(answer: HttpAnswer, said: Said | undefined, token: string): Refusal {
+function refusalOf(answer: HttpResponse, said: DiscordResponse | undefined, token: string): Refusal {
   const code = typeof said?.code === 'number' ? said.code : undefined
-  const words = fewWords(wordsOf(said, answer.text), [token])
+  const words = redactedExcerpt(errorTextOf(said, answer.text), [token])
   const sentence = `the server returned HTTP ${answer.status}: ${words}`
   if (code === CODE.message) return refused('not-found', 'anew', sentence)
   // Discord strictly limits edits of messages that are older than an hour or that other servers follow.
@@ -224,14 +243,14 @@ function refusalOf(answer: HttpAnswer, said: Said | undefined, token: string): R
   if (code === CODE.forum || code === CODE.archived) return refused('rejected', 'never', sentence)
   // A temporarily banned IP address gets an HTML error page from the proxy in front of Discord.
   if (answer.status === 403 && said === undefined) return refused('rejected', 'later', sentence)
-  return refusedBy(answer, words)
+  return failureFromStatus(answer, words)
 }
 
 /**
  * Returns the retry delay. The body has fractional seconds, the header has whole seconds, and a proxy sends only the
  * header.
  */
-function retryMs(answer: HttpAnswer, said: Said | undefined): number {
+function retryMs(answer: HttpResponse, said: DiscordResponse | undefined): number {
   const askedMs = typeof said?.retry_after === 'number' ? secondsAsMs(said.retry_after) : undefined
   return askedMs ?? answer.retryAfterMs ?? secondsAsMs(Number(header(answer, 'x-ratelimit-reset-after') ?? 1)) ?? 1000
 }
@@ -240,18 +259,18 @@ function secondsAsMs(seconds: number): number | undefined {
   return seconds >= 0 && seconds <= 86_400 ? Math.ceil(seconds * 1000) : undefined
 }
 
-function header({ headers }: HttpAnswer, name: string): string | undefined {
+function header({ headers }: HttpResponse, name: string): string | undefined {
   const value = headers[name]
   return typeof value === 'string' ? value : undefined
 }
 
-function bodyOf({ text }: HttpAnswer): Said | undefined {
+function bodyOf({ text }: HttpResponse): DiscordResponse | undefined {
   return parseJsonObject(text)
 }
 
-function wordsOf(said: Said | undefined, text: string): string {
+function errorTextOf(said: DiscordResponse | undefined, text: string): string {
   if (said === undefined) return text
-  const { message, code, errors } = said as Said & { readonly errors?: unknown }
+  const { message, code, errors } = said as DiscordResponse & { readonly errors?: unknown }
   const which = errors === undefined ? '' : ` ${JSON.stringify(errors)}`
   return `${String(message)}${code === undefined ? '' : ` (${String(code)})`}${which}`
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
-import { Disclosed, Secret } from '../../config/secret.ts'
+import { InMemorySecret, Secret } from '../../config/secret.ts'
 import { fromUrl, schema, securityOf } from './driver.ts'
 
 const MIN = { host: 'mail.example.org', from: 'watchdog@example.org', to: ['anna@example.org'] }
@@ -67,7 +67,7 @@ describe('a short URL', () => {
         port: 2525,
         security: 'starttls',
         user: 'user@example.org',
-        password: expect.any(Disclosed),
+        password: expect.any(InMemorySecret),
         from: 'me@example.org',
         to: ['anna@example.org', 'ben@example.org'],
         timeout: 60_000,

@@ -1,20 +1,20 @@
 import { z } from 'zod'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import { duration, networkAddress, port, secret } from '../../config/values.ts'
-import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../ports/notifier.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import { pinning } from '../../tls/pinning.ts'
-import { decoded } from '../addresses.ts'
-import { type Options, optionsOf, wrong } from '../short-url.ts'
+import { tryDecode } from '../addresses.ts'
+import { invalidShortUrl, type Options, optionsOf } from '../short-url.ts'
 
-export const SECURITIES = ['starttls', 'tls', 'none'] as const
-type Security = (typeof SECURITIES)[number]
+export const SECURITY_MODES = ['starttls', 'tls', 'none'] as const
+type Security = (typeof SECURITY_MODES)[number]
 
 /** The default ports come from RFC 6409 (submission), RFC 8314 (implicit TLS) and RFC 5321. */
-const USUAL_PORTS: Readonly<Record<Security, number>> = { starttls: 587, tls: 465, none: 25 }
+const DEFAULT_PORTS: Readonly<Record<Security, number>> = { starttls: 587, tls: 465, none: 25 }
 
 /** A server on this port sends nothing until the TLS handshake is complete (RFC 8314, 3.3). */
-const TLS_PORT = USUAL_PORTS.tls
+const TLS_PORT = DEFAULT_PORTS.tls
 
 /**
  * Returns the effective security mode. STARTTLS on the implicit TLS port would leave both ends waiting for each other.
@@ -31,11 +31,11 @@ const MAX_RECIPIENTS = 50
 const address = () => z.string({ error: ADDRESS_EXPECTED }).regex(ADDRESS, ADDRESS_EXPECTED)
 
 /** The settings that are not secret. They are also used to validate a short URL. */
-const inTheOpen = {
+const publicSettings = {
   host: networkAddress().describe('The mail server that accepts the messages, by name or address.'),
   port: port().optional().describe('Its TCP port. By default 587 with `starttls`, 465 with `tls` and 25 with `none`.'),
   security: z
-    .enum(SECURITIES)
+    .enum(SECURITY_MODES)
     .default('starttls')
     .describe(
       'How the connection is encrypted: `starttls` (the server must offer it), `tls` (implicit TLS) or `none`. ' +
@@ -66,10 +66,10 @@ const inTheOpen = {
   timeout: duration(1_000, 600_000).default(60_000).describe('The timeout for the whole SMTP session of one message.'),
 }
 
-const openSchema = z.strictObject(inTheOpen)
+const publicSchema = z.strictObject(publicSettings)
 
 /** Checks that a password comes with a user and is sent only over an encrypted connection. */
-function passwordProblem({ user, security }: z.output<typeof openSchema>, password: boolean): string | undefined {
+function passwordProblem({ user, security }: z.output<typeof publicSchema>, password: boolean): string | undefined {
   if (password !== (user !== undefined)) return 'user and password must be set together'
   if (password && security === 'none') return 'a password is only sent over TLS: set security to starttls or tls'
   return undefined
@@ -78,7 +78,7 @@ function passwordProblem({ user, security }: z.output<typeof openSchema>, passwo
 /** The configuration of an `email` channel. */
 export const schema = z
   .strictObject({
-    ...inTheOpen,
+    ...publicSettings,
     password: secret().optional().describe('The password of `user`, as a secret.'),
   })
   .superRefine((settings, context) => {
@@ -101,7 +101,7 @@ export const emailDriver = {
   fromUrl,
   async create(name, settings) {
     const { EmailNotifier } = await import('./notifier.ts')
-    const port = settings.port ?? USUAL_PORTS[settings.security]
+    const port = settings.port ?? DEFAULT_PORTS[settings.security]
     return new EmailNotifier(name, { ...settings, port, security: securityOf(settings) })
   },
 } satisfies ChannelDriver<EmailSettings>
@@ -131,19 +131,21 @@ const ENCRYPTIONS: Readonly<Record<string, Security>> = { none: 'none', explicit
  * STARTTLS, or `smtps://`, which uses implicit TLS. `security=none` disables encryption and cannot be combined with a
  * password.
  */
-export function fromUrl(url: URL): FromUrl<EmailSettings> {
+export function fromUrl(url: URL): ShortUrlResult<EmailSettings> {
   const options = optionsOf(url, NAMES, IGNORED)
   // The unknown parameter is not quoted, because a missing `&` could make a password part of its name.
-  if (options === undefined) return wrong(`only ${Object.keys(NAMES).join(', ')} may follow the ?`)
+  if (options === undefined) return invalidShortUrl(`only ${Object.keys(NAMES).join(', ')} may follow the ?`)
   if (url.protocol === 'smtps:' && options.get('security'))
-    return wrong('security cannot be set with smtps://, which always uses TLS')
-  if (url.pathname !== '' && url.pathname !== '/') return wrong('nothing is expected between the host and the ?')
+    return invalidShortUrl('security cannot be set with smtps://, which always uses TLS')
+  if (url.pathname !== '' && url.pathname !== '/')
+    return invalidShortUrl('nothing is expected between the host and the ?')
   const auth = options.get('auth')?.toLowerCase()
-  if (auth === 'oauth2') return wrong('OAuth2 login is not supported')
-  const [user, password] = auth === 'none' ? ['', ''] : [decoded(url.username), decoded(url.password)]
-  if (user === undefined || password === undefined) return wrong('the user or the password is not percent-encoded')
+  if (auth === 'oauth2') return invalidShortUrl('OAuth2 login is not supported')
+  const [user, password] = auth === 'none' ? ['', ''] : [tryDecode(url.username), tryDecode(url.password)]
+  if (user === undefined || password === undefined)
+    return invalidShortUrl('the user or the password is not percent-encoded')
   const helo = options.get('helo')
-  const parsed = openSchema.safeParse({
+  const parsed = publicSchema.safeParse({
     host: url.hostname.replace(/^\[(.*)\]$/, '$1'),
     ...(url.port === '' ? {} : { port: Number(url.port) }),
     security: securityIn(url, options),
@@ -155,10 +157,13 @@ export function fromUrl(url: URL): FromUrl<EmailSettings> {
     timeout: options.get('timeout'),
   })
   if (!parsed.success)
-    return wrong(parsed.error.issues.map(({ path, message }) => `${String(path[0])}: ${message}`).join('; '))
+    return invalidShortUrl(parsed.error.issues.map(({ path, message }) => `${String(path[0])}: ${message}`).join('; '))
   const problem = passwordProblem(parsed.data, password !== '')
-  if (problem !== undefined) return wrong(problem)
-  return { ok: true, settings: { ...parsed.data, ...(password === '' ? {} : { password: new Disclosed(password) }) } }
+  if (problem !== undefined) return invalidShortUrl(problem)
+  return {
+    ok: true,
+    settings: { ...parsed.data, ...(password === '' ? {} : { password: new InMemorySecret(password) }) },
+  }
 }
 
 /** Returns the security mode of a short URL. An unknown value is passed on for the schema to reject. */

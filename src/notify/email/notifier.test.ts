@@ -7,7 +7,7 @@ import { parseMail } from '../../../test/peers/mail.ts'
 import { MailServer, type Manners } from '../../../test/peers/smtp.ts'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
 import { closedPort, type Listener, listener } from '../../../test/sockets/listeners.ts'
-import { Disclosed, Secret } from '../../config/secret.ts'
+import { InMemorySecret, Secret } from '../../config/secret.ts'
 import type { Message, SendOutcome } from '../../ports/notifier.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import type { EmailSettings } from './driver.ts'
@@ -61,7 +61,7 @@ async function send(port: number, security: EmailSettings['security'], own: Try 
   return notifier.send({ message, plain, ...(progress === undefined ? {} : { progress }) }, signal)
 }
 
-const login = { user: 'watchdog', password: new Disclosed(PASSWORD) }
+const login = { user: 'watchdog', password: new InMemorySecret(PASSWORD) }
 /** Every test passes its failures through here, which asserts that they do not contain the password. */
 function failure(outcome: SendOutcome) {
   const text = JSON.stringify(outcome)

@@ -4,10 +4,10 @@ import { Readable } from 'node:stream'
 import { TLSSocket } from 'node:tls'
 import SMTPConnection from 'nodemailer/lib/smtp-connection'
 import { parseJson } from '../../core/json.ts'
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { loadPin, type Pin } from '../../tls/pinning.ts'
-import { fewWords, refused, withSecrets } from '../outcome.ts'
+import { redactedExcerpt, refused, withSecrets } from '../outcome.ts'
 import { compose, idsOf } from './compose.ts'
 import type { SmtpSettings } from './driver.ts'
 
@@ -29,18 +29,18 @@ export class EmailNotifier implements Notifier {
   send({ message, plain, progress }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return withSecrets(async () => {
       const settings = this.#settings
-      const left = leftIn(progress)
+      const left = remainingRecipients(progress)
       const to = settings.to.filter((address) => left?.includes(address) ?? true)
       if (to.length === 0) return { ok: true }
       const login = loginOf(settings)
       const bytes = await compose(message, settings, plain)
-      const ended = await converse({ ...settings, to }, login, bytes, signal)
-      const secrets = login === undefined ? [] : spellings(login)
+      const ended = await runSmtpSession({ ...settings, to }, login, bytes, signal)
+      const secrets = login === undefined ? [] : passwordEncodings(login)
       // If all remaining recipients are rejected, that is a failure only if no recipient got the message earlier.
       const refused = ended.ok || left !== undefined ? ended.refused : undefined
-      if (refused === undefined) return outcomeOf(ended as Trouble, { plain, timeoutMs: settings.timeout, secrets })
+      if (refused === undefined) return outcomeOf(ended as SmtpFailure, { plain, timeoutMs: settings.timeout, secrets })
       const note = noteOf(refused, settings.to.length, secrets)
-      const again = refused.filter(({ reply }) => isForNow(reply)).map(({ recipient }) => recipient)
+      const again = refused.filter(({ reply }) => isTemporary(reply)).map(({ recipient }) => recipient)
       const { messageId } = idsOf(message, settings.from)
       return {
         ok: true,
@@ -57,7 +57,7 @@ export class EmailNotifier implements Notifier {
 }
 
 /** Returns the remaining recipients, or undefined if the message goes to all of them. */
-function leftIn(progress: string | undefined): readonly string[] | undefined {
+function remainingRecipients(progress: string | undefined): readonly string[] | undefined {
   const found = parseJson(progress ?? '')
   return Array.isArray(found) ? found : undefined
 }
@@ -67,7 +67,7 @@ function loginOf({ user, password }: SmtpSettings): Login | undefined {
 }
 
 /** Returns every encoding in which the password is sent, so that it can be redacted if the server echoes it. */
-function spellings({ user, pass }: Login): string[] {
+function passwordEncodings({ user, pass }: Login): string[] {
   const base64 = (text: string) => Buffer.from(text).toString('base64')
   return [pass, base64(pass), base64(`\0${user}\0${pass}`)]
 }
@@ -80,12 +80,12 @@ type Login = { readonly user: string; readonly pass: string }
  * Runs one SMTP session for one message. It never throws for network or server errors, and always closes the
  * connection.
  */
-async function converse(
+async function runSmtpSession(
   settings: SmtpSettings,
   login: Login | undefined,
   message: Buffer,
   signal: AbortSignal,
-): Promise<Taken | Trouble> {
+): Promise<SmtpSuccess | SmtpFailure> {
   const at = { stage: 'connect' as Stage, handed: false }
   const pin = settings.tls === undefined || settings.security === 'none' ? undefined : loadPin(settings.tls)
   if (pin?.ok === false) return { ok: false, ...at, why: 'untrusted', sentence: pin.sentence }
@@ -93,13 +93,13 @@ async function converse(
   const clock = setTimeout(() => late.abort(), settings.timeout)
   const stop = AbortSignal.any([signal, late.signal])
   let socket: Socket | undefined
-  let server: Server | undefined
+  let server: SmtpSession | undefined
   try {
     // There must be no `await` between the socket connecting and the library taking it over.
     socket = connect({ host: settings.host, port: settings.port })
     await once(socket, 'connect', { signal: stop })
     at.stage = 'greeting'
-    server = new Server(socket, settings, pin?.pin, stop)
+    server = new SmtpSession(socket, settings, pin?.pin, stop)
     await server.greet()
     const refusal = server.refusal()
     if (refusal !== undefined) return { ok: false, ...at, why: 'untrusted', sentence: refusal }
@@ -117,7 +117,7 @@ async function converse(
   } catch (error) {
     if (signal.aborted) return { ok: false, ...at, why: 'stopped' }
     if (late.signal.aborted) return { ok: false, ...at, why: 'timeout' }
-    return troubleOf(error, at)
+    return toSmtpFailure(error, at)
   } finally {
     clearTimeout(clock)
     if (server === undefined) socket?.destroy()
@@ -126,12 +126,12 @@ async function converse(
 }
 
 /** Wraps the SMTP library's connection so that each step is a promise, which also rejects if the connection fails. */
-class Server {
+class SmtpSession {
   readonly #connection: SMTPConnection
   readonly #pin: Pin | undefined
   readonly #encrypted: boolean
   readonly #failure = Promise.withResolvers<never>()
-  #left = false
+  #hasQuit = false
 
   constructor(socket: Socket, settings: SmtpSettings, pin: Pin | undefined, stop: AbortSignal) {
     const { host, helo, timeout, security } = settings
@@ -179,8 +179,8 @@ class Server {
   }
 
   /** Sends the mail. `begun` is called after the server accepts the envelope, when the whole body is written. */
-  async send({ from, to }: SmtpSettings, message: Buffer, begun: () => void): Promise<Taken> {
-    const body = Readable.from(lastMoment(message, begun), { objectMode: false })
+  async send({ from, to }: SmtpSettings, message: Buffer, begun: () => void): Promise<SmtpSuccess> {
+    const body = Readable.from(bodyWithCallback(message, begun), { objectMode: false })
     const envelope = { from, to: [...to], size: message.length }
     const info = await this.#step<SMTPConnection.SentMessageInfo | undefined>((done) =>
       this.#connection.send(envelope, body, (error, result) => done(error, result)),
@@ -190,14 +190,14 @@ class Server {
 
   /** Sends QUIT without waiting for the reply. */
   leave(): void {
-    this.#left = true
+    this.#hasQuit = true
     this.#connection.quit()
     this.#connection.close()
   }
 
   /** Closes the connection immediately unless QUIT was sent. The TCP socket is left to the TLS socket that owns it. */
   close(): void {
-    if (this.#left) return
+    if (this.#hasQuit) return
     const socket = this.#connection._socket
     this.#connection.close()
     if (socket) socket.destroy()
@@ -211,7 +211,7 @@ class Server {
   }
 }
 
-function* lastMoment(message: Buffer, begun: () => void): Generator<Buffer> {
+function* bodyWithCallback(message: Buffer, begun: () => void): Generator<Buffer> {
   begun()
   yield message
 }
@@ -221,7 +221,7 @@ export const STAGES = ['connect', 'greeting', 'login', 'envelope', 'body'] as co
 type Stage = (typeof STAGES)[number]
 
 /** The details of a failed SMTP session. The reply comes from the server and is untrusted. */
-type Trouble = {
+type SmtpFailure = {
   readonly ok: false
   readonly stage: Stage
   readonly why: 'stopped' | 'timeout' | 'untrusted' | 'broken'
@@ -235,19 +235,19 @@ type Trouble = {
   /** The command that the server replied to. */
   readonly command?: string
   /** The rejection of each recipient, if all of them were rejected. */
-  readonly refused?: readonly Refusal[]
+  readonly refused?: readonly RejectedRecipient[]
   /** The server's size limit, if the mail exceeds it. */
   readonly maxBytes?: number
   /** The description of a certificate problem. */
   readonly sentence?: string
 }
 
-type Refusal = { readonly recipient: string; readonly reply: string }
-type Taken = { readonly ok: true; readonly refused: readonly Refusal[] }
+type RejectedRecipient = { readonly recipient: string; readonly reply: string }
+type SmtpSuccess = { readonly ok: true; readonly refused: readonly RejectedRecipient[] }
 
 type LibraryRefusal = { readonly recipient?: string; readonly response?: string }
 
-function refusalsOf(errors: readonly LibraryRefusal[]): readonly Refusal[] {
+function refusalsOf(errors: readonly LibraryRefusal[]): readonly RejectedRecipient[] {
   return errors.map(({ recipient = '', response = '' }) => ({ recipient, reply: response }))
 }
 
@@ -264,7 +264,7 @@ type LibraryError = {
   readonly syscall?: string
 }
 
-function troubleOf(error: unknown, at: Pick<Trouble, 'stage' | 'handed'>): Trouble {
+function toSmtpFailure(error: unknown, at: Pick<SmtpFailure, 'stage' | 'handed'>): SmtpFailure {
   const { message, code, originalCode, response, responseCode, command, rejectedErrors, syscall } =
     error as LibraryError
   const maxBytes = code === 'EMESSAGE' ? /larger than allowed (\d+)/.exec(message ?? '')?.[1] : undefined
@@ -285,10 +285,10 @@ type Refused = Extract<SendOutcome, { ok: false }>
 
 const TLS_CODE = /^(?:ETLS|ERR_TLS|ERR_SSL|CERT_|UNABLE_TO|DEPTH_ZERO|SELF_SIGNED|EPROTO$)/
 /** These reply codes mean that authentication is required, too weak or rejected (RFC 4954). */
-const LOGIN_WANTED = new Set([530, 534, 535, 538])
+const AUTH_REPLY_CODES = new Set([530, 534, 535, 538])
 /** Matches Postfix and Exim replies that reject the client's HELO name or IP address rather than the message. */
-const ABOUT_US = /\b(?:helo|ehlo|client host)\b/i
-const WHILE: Readonly<Record<Stage, string>> = {
+const CLIENT_REJECTED = /\b(?:helo|ehlo|client host)\b/i
+const STAGE_PHRASES: Readonly<Record<Stage, string>> = {
   connect: 'while connecting',
   greeting: 'before the greeting',
   login: 'during the login',
@@ -297,25 +297,28 @@ const WHILE: Readonly<Record<Stage, string>> = {
 }
 
 /** The parameters of a delivery attempt, and the secrets to redact from the server's replies. */
-export type Tried = { readonly plain: boolean; readonly timeoutMs: number; readonly secrets: readonly string[] }
+export type Attempt = { readonly plain: boolean; readonly timeoutMs: number; readonly secrets: readonly string[] }
 
 /**
  * Classifies a failed session. A 4yz reply is retried. A 5yz reply is permanent (RFC 5321, 4.2.1) only if it rejects
  * the message itself, because a login, greeting or certificate problem can be fixed while messages are queued.
  */
-function outcomeOf(trouble: Trouble, tried: Tried): Refused {
+function outcomeOf(trouble: SmtpFailure, tried: Attempt): Refused {
   const { stage, why, handed, replyCode } = trouble
   const arrived = { mayHaveArrived: handed }
   if (why === 'stopped') return refused('aborted', 'later', 'the call was cancelled', arrived)
   if (why === 'timeout') {
-    const sentence = `the mail server timed out after ${spell(tried.timeoutMs)}, ${WHILE[stage]}`
+    const sentence = `the mail server timed out after ${durationText(tried.timeoutMs)}, ${STAGE_PHRASES[stage]}`
     return refused('timeout', 'later', sentence, arrived)
   }
   if (why === 'untrusted') return refused('tls', 'later', trouble.sentence ?? 'the mail server cannot be trusted')
-  return replyCode === undefined ? broken(trouble, tried) : answered(replyCode, trouble, tried)
+  return replyCode === undefined ? classifyConnectionError(trouble, tried) : classifyReply(replyCode, trouble, tried)
 }
 
-function broken({ stage, code = 'UNKNOWN', handed, maxBytes }: Trouble, { plain }: Tried): Refused {
+function classifyConnectionError(
+  { stage, code = 'UNKNOWN', handed, maxBytes }: SmtpFailure,
+  { plain }: Attempt,
+): Refused {
   if (TLS_CODE.test(code)) return refused('tls', 'later', `the secure connection to the mail server failed (${code})`)
   if (code === 'ENOAUTH')
     return refused('credentials-refused', 'later', 'the mail server does not support authentication')
@@ -329,18 +332,22 @@ function broken({ stage, code = 'UNKNOWN', handed, maxBytes }: Trouble, { plain 
     return refused('malformed-answer', 'later', 'the mail server does not speak SMTP', { mayHaveArrived: handed })
   }
   const sentence = stage === 'connect' ? 'the mail server is unreachable' : 'the mail server closed the connection'
-  return refused('unreachable', 'later', `${sentence} (${code}), ${WHILE[stage]}`, { mayHaveArrived: handed })
+  return refused('unreachable', 'later', `${sentence} (${code}), ${STAGE_PHRASES[stage]}`, { mayHaveArrived: handed })
 }
 
-function answered(replyCode: number, { stage, reply = '', command }: Trouble, { plain, secrets }: Tried): Refused {
-  const said = `the mail server replied ${fewWords(reply, secrets)}`
+function classifyReply(
+  replyCode: number,
+  { stage, reply = '', command }: SmtpFailure,
+  { plain, secrets }: Attempt,
+): Refused {
+  const said = `the mail server replied ${redactedExcerpt(reply, secrets)}`
   const degrade = plain ? 'never' : 'plain'
   if (command === 'STARTTLS') return refused('tls', 'later', `STARTTLS is not available: ${said}`)
   if (stage === 'login') return refused(replyCode < 500 ? 'server-error' : 'credentials-refused', 'later', said)
   if (stage === 'connect' || stage === 'greeting' || replyCode < 500) return refused('server-error', 'later', said)
   // Many servers delay the rejection of a greeting until the first recipient.
-  if (ABOUT_US.test(reply)) return refused('server-error', 'later', said)
-  if (LOGIN_WANTED.has(replyCode)) return refused('credentials-refused', 'later', said)
+  if (CLIENT_REJECTED.test(reply)) return refused('server-error', 'later', said)
+  if (AUTH_REPLY_CODES.has(replyCode)) return refused('credentials-refused', 'later', said)
   // A 503 means that the session was in the wrong state, which a new session will fix.
   if (replyCode === 503) return refused('server-error', 'later', said)
   if (replyCode === 552 || /^\d{3}[ -]5\.(?:2\.3|3\.4)\b/.test(reply)) {
@@ -356,15 +363,15 @@ function answered(replyCode: number, { stage, reply = '', command }: Trouble, { 
  * Reports whether a recipient's rejection is temporary. That includes 552, the obsolete form of 452 (RFC 5321,
  * 4.5.3.1.10).
  */
-function isForNow(reply: string): boolean {
-  return /^(?:4\d\d|552)\b/.test(reply) || ABOUT_US.test(reply)
+function isTemporary(reply: string): boolean {
+  return /^(?:4\d\d|552)\b/.test(reply) || CLIENT_REJECTED.test(reply)
 }
 
 /** Returns a note that lists the recipients that the server rejected. */
-function noteOf(refusals: readonly Refusal[], all: number, secrets: readonly string[]): string | undefined {
+function noteOf(refusals: readonly RejectedRecipient[], all: number, secrets: readonly string[]): string | undefined {
   const [first] = refusals
   if (first === undefined) return undefined
   const whom = refusals.map(({ recipient }) => recipient).join(', ')
-  const forNow = refusals.every(({ reply }) => isForNow(reply)) ? ' for now' : ''
-  return `${refusals.length} of ${all} ${all === 1 ? 'recipient' : 'recipients'} ${refusals.length === 1 ? 'was' : 'were'} refused${forNow} (${whom}): ${fewWords(first.reply, secrets)}`
+  const forNow = refusals.every(({ reply }) => isTemporary(reply)) ? ' for now' : ''
+  return `${refusals.length} of ${all} ${all === 1 ? 'recipient' : 'recipients'} ${refusals.length === 1 ? 'was' : 'were'} refused${forNow} (${whom}): ${redactedExcerpt(first.reply, secrets)}`
 }

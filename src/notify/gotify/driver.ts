@@ -1,10 +1,10 @@
 import { z } from 'zod'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import { duration, secret } from '../../config/values.ts'
-import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../ports/notifier.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import { pinning } from '../../tls/pinning.ts'
-import { decoded, serverAddress } from '../addresses.ts'
+import { serverAddress, tryDecode } from '../addresses.ts'
 import { optionsOf } from '../short-url.ts'
 
 export const schema = z.strictObject({
@@ -19,7 +19,7 @@ export const schema = z.strictObject({
 
 export type GotifySettings = SettingsOf<typeof schema>
 
-const FORM = 'gotify://HOST/TOKEN, with any base path before the token, and ?disabletls=yes without TLS'
+const URL_FORMAT = 'gotify://HOST/TOKEN, with any base path before the token, and ?disabletls=yes without TLS'
 
 const NAMES = { disabletls: 'disabletls', insecureskipverify: 'insecureskipverify' }
 /** `useheader` can be ignored because the token is always sent in a header. */
@@ -39,10 +39,10 @@ export const gotifyDriver = {
   },
 } satisfies ChannelDriver<GotifySettings>
 
-function fromUrl(url: URL): FromUrl<GotifySettings> {
-  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${FORM}` }) as const
+function fromUrl(url: URL): ShortUrlResult<GotifySettings> {
+  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${URL_FORMAT}` }) as const
   const segments = url.pathname.split('/').filter((segment) => segment !== '')
-  const token = decoded(segments.at(-1) ?? '')
+  const token = tryDecode(segments.at(-1) ?? '')
   const options = optionsOf(url, NAMES, IGNORED)
   if (url.host === '') return wrong('the host is missing')
   if (url.username !== '' || url.password !== '') return wrong('no user or password may come before the host')
@@ -50,11 +50,11 @@ function fromUrl(url: URL): FromUrl<GotifySettings> {
     return wrong('the last part of the path has to be the token')
   if (options === undefined) return wrong('only disabletls and insecureskipverify are allowed after the question mark')
   const isPlain = options.isYes('disabletls', false)
-  const trustsAnybody = options.isYes('insecureskipverify', false)
+  const skipsVerification = options.isYes('insecureskipverify', false)
   if (isPlain === undefined) return wrong('disabletls must be yes or no')
-  if (trustsAnybody === undefined) return wrong('insecureskipverify must be yes or no')
+  if (skipsVerification === undefined) return wrong('insecureskipverify must be yes or no')
   const scheme = isPlain ? 'http' : 'https'
   const server = [`${scheme}://${url.host}`, ...segments.slice(0, -1)].join('/')
-  const tls = trustsAnybody ? { tls: { verify: false } as const } : {}
-  return { ok: true, settings: { server, token: new Disclosed(token), ...tls, timeout: 10_000 } }
+  const tls = skipsVerification ? { tls: { verify: false } as const } : {}
+  return { ok: true, settings: { server, token: new InMemorySecret(token), ...tls, timeout: 10_000 } }
 }

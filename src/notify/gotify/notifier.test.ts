@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
-import { Disclosed, Secret } from '../../config/secret.ts'
+import { InMemorySecret, Secret } from '../../config/secret.ts'
 import { ChannelServer } from '../../lab/servers/channels/channel-server.ts'
-import { GotifyManners, type GotifyOptions } from '../../lab/servers/channels/gotify.ts'
+import { GotifyEmulator, type GotifyOptions } from '../../lab/servers/channels/gotify.ts'
 import type { SendRequest } from '../../ports/notifier.ts'
 import { FAULTS, never, refusalOf } from '../testing/faults.ts'
 import { hostileMessage, missingIn } from '../testing/hostile-message.ts'
@@ -17,10 +17,15 @@ afterEach(async () => {
 })
 
 async function lab(options: GotifyOptions = {}, own: Partial<GotifySettings> = {}) {
-  const manners = new GotifyManners({ appToken: TOKEN, ...options })
+  const manners = new GotifyEmulator({ appToken: TOKEN, ...options })
   const server = await ChannelServer.open(manners)
   open.push(server)
-  const settings = { server: `${server.url}${options.path ?? ''}`, token: new Disclosed(TOKEN), timeout: 5_000, ...own }
+  const settings = {
+    server: `${server.url}${options.path ?? ''}`,
+    token: new InMemorySecret(TOKEN),
+    timeout: 5_000,
+    ...own,
+  }
   const notifier = await gotifyDriver.create('gotify', settings)
   return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, never) }
 }
@@ -148,7 +153,7 @@ describe('server failures', () => {
 
   it('a client token or an unknown token is rejected', async () => {
     for (const token of ['client', 'nobody']) {
-      const { send } = await lab({ clientToken: 'client' }, { token: new Disclosed(token) })
+      const { send } = await lab({ clientToken: 'client' }, { token: new InMemorySecret(token) })
       const outcome = refusalOf(await send(rich()))
       expect(outcome).toMatchObject({ code: 'credentials-refused', advice: 'never' })
       expect(outcome.sentence).toMatch(/to access this api$/)
@@ -169,7 +174,10 @@ describe('reading back', () => {
   })
 
   it('Gotify readBack finds only messages that exist', async () => {
-    const { manners, send, notifier } = await lab({ clientToken: 'client' }, { clientToken: new Disclosed('client') })
+    const { manners, send, notifier } = await lab(
+      { clientToken: 'client' },
+      { clientToken: new InMemorySecret('client') },
+    )
     for (let count = 0; count < 3; count += 1) await send(rich())
     expect(await notifier.readBack?.('2', never)).toEqual({ ok: true, found: true })
     manners.messages.splice(1, 1)
@@ -178,7 +186,7 @@ describe('reading back', () => {
   })
 
   it('Gotify readBack explains its failures', async () => {
-    const { server, notifier } = await lab({ clientToken: 'client' }, { clientToken: new Disclosed('s3cret') })
+    const { server, notifier } = await lab({ clientToken: 'client' }, { clientToken: new InMemorySecret('s3cret') })
     const answer = await notifier.readBack?.('1', never)
     expect(answer).toMatchObject({ ok: false, sentence: expect.stringContaining('401') })
     server.mode = 'garbage'

@@ -1,10 +1,10 @@
 import { SecretMissing } from '../../config/secret.ts'
 import { parseJsonObject } from '../../core/json.ts'
-import { type HttpAnswer, type HttpCall, httpCall } from '../../http-client/call.ts'
+import { type HttpCall, type HttpResponse, httpCall } from '../../http-client/call.ts'
 import type { Message, Notifier, ReadBack, SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { webAddress } from '../links.ts'
-import { fewWords, finalIfPlain, refused, refusedBy, unanswered, withSecrets } from '../outcome.ts'
-import type { Posted } from '../parts.ts'
+import { safeWebUrl } from '../links.ts'
+import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from '../outcome.ts'
+import type { PostResult } from '../parts.ts'
 import { sendText } from '../send-text.ts'
 import type { TextLimits, TextPart } from '../text-parts.ts'
 import type { GotifySettings } from './driver.ts'
@@ -25,7 +25,7 @@ export class GotifyNotifier implements Notifier {
   constructor(name: string, settings: GotifySettings) {
     this.name = name
     this.#settings = settings
-    if (settings.clientToken !== undefined) this.readBack = (ref, signal) => this.#look(ref, signal)
+    if (settings.clientToken !== undefined) this.readBack = (ref, signal) => this.#findMessage(ref, signal)
   }
 
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
@@ -36,7 +36,7 @@ export class GotifyNotifier implements Notifier {
       return await sendText(request, plain ? PLAIN_LIMITS : LIMITS, { withinMs: timeout, signal }, async (part) => {
         const body = JSON.stringify(bodyOf(message, part, plain))
         const answer = await this.#call('/message', token, signal, { body })
-        return answer.ok ? postedBy(answer, token, plain) : unanswered(answer)
+        return answer.ok ? toPostResult(answer, token, plain) : noResponse(answer)
       })
     })
   }
@@ -45,7 +45,7 @@ export class GotifyNotifier implements Notifier {
     return Promise.resolve()
   }
 
-  async #look(ref: string, signal: AbortSignal): Promise<ReadBack> {
+  async #findMessage(ref: string, signal: AbortSignal): Promise<ReadBack> {
     const id = Number(ref)
     if (!Number.isSafeInteger(id)) return { ok: false, sentence: 'the message has no usable id' }
     try {
@@ -53,7 +53,8 @@ export class GotifyNotifier implements Notifier {
       // Gotify returns the newest message whose ID is lower than `since`.
       const answer = await this.#call(`/message?limit=1&since=${id + 1}`, token, signal)
       if (!answer.ok) return { ok: false, sentence: answer.sentence }
-      if (answer.status !== 200) return { ok: false, sentence: refusedBy(answer, wordsOf(answer, token)).sentence }
+      if (answer.status !== 200)
+        return { ok: false, sentence: failureFromStatus(answer, errorTextOf(answer, token)).sentence }
       const { messages } = parseJsonObject(answer.text) ?? {}
       if (!Array.isArray(messages)) return { ok: false, sentence: 'the response is not a list of messages' }
       return { ok: true, found: messages.some((one: { id?: unknown } | null) => one?.id === id) }
@@ -80,7 +81,7 @@ function bodyOf(message: Message, part: TextPart, plain: boolean): object {
   const { title, text } = part
   const basic = { title, message: text, priority: priorityOf(message, part) }
   if (plain) return basic
-  const links = part.alerts.flatMap(({ pageUrl, link, runbookUrl }) => [pageUrl, link, runbookUrl].map(webAddress))
+  const links = part.alerts.flatMap(({ pageUrl, link, runbookUrl }) => [pageUrl, link, runbookUrl].map(safeWebUrl))
   const url = links.find((link) => link !== undefined)
   return {
     ...basic,
@@ -102,8 +103,8 @@ function priorityOf({ kind, status, severity }: Message, { first }: TextPart): n
   return status === 'resolved' ? Math.min(loud, 4) : loud
 }
 
-function postedBy(answer: HttpAnswer, token: string, plain: boolean): Posted {
-  if (answer.status !== 200) return finalIfPlain(refusedBy(answer, wordsOf(answer, token)), plain)
+function toPostResult(answer: HttpResponse, token: string, plain: boolean): PostResult {
+  if (answer.status !== 200) return finalIfPlain(failureFromStatus(answer, errorTextOf(answer, token)), plain)
   const { id } = parseJsonObject(answer.text) ?? {}
   if (typeof id === 'number') return { ok: true, id: String(id) }
   return refused('malformed-answer', 'later', 'the response has no message ID: check that this is a Gotify server', {
@@ -111,8 +112,8 @@ function postedBy(answer: HttpAnswer, token: string, plain: boolean): Posted {
   })
 }
 
-function wordsOf({ text }: HttpAnswer, token: string): string {
+function errorTextOf({ text }: HttpResponse, token: string): string {
   const { error, errorDescription } = parseJsonObject(text) ?? {}
   const words = [error, errorDescription].filter((word) => typeof word === 'string').join(', ')
-  return fewWords(words, [token])
+  return redactedExcerpt(words, [token])
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import type { NtfySettings } from './driver.ts'
 import { ntfyDriver } from './driver.ts'
 
@@ -55,7 +55,7 @@ describe('a short URL', () => {
     if (!found.ok) throw new Error(found.sentence)
     const revealed = Object.entries(found.settings).map(([key, value]) => [
       key,
-      value instanceof Disclosed ? value.reveal() : value,
+      value instanceof InMemorySecret ? value.reveal() : value,
     ])
     expect(Object.fromEntries(revealed)).toEqual({ timeout: 10_000, ...expected })
     expect(JSON.stringify(found)).not.toMatch(/tk_1|p@ss|Topic_1/)

@@ -1,10 +1,10 @@
 import { z } from 'zod'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import { duration, secret } from '../../config/values.ts'
-import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../ports/notifier.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import { pinning } from '../../tls/pinning.ts'
-import { decoded, serverAddress } from '../addresses.ts'
+import { serverAddress, tryDecode } from '../addresses.ts'
 import { type Options, optionsOf } from '../short-url.ts'
 
 export const TOPIC = /^[-_A-Za-z0-9]{1,64}$/
@@ -35,7 +35,8 @@ export type NtfySettings = SettingsOf<typeof schema> & {
   readonly also?: Readonly<Record<string, string>>
 }
 
-const FORM = 'ntfy://HOST/TOPIC, with USER:PASSWORD@ before the host or ?token=TOKEN, and ?scheme=http without TLS'
+const URL_FORMAT =
+  'ntfy://HOST/TOPIC, with USER:PASSWORD@ before the host or ?token=TOKEN, and ?scheme=http without TLS'
 
 const NAMES = {
   scheme: 'scheme',
@@ -63,10 +64,10 @@ export const ntfyDriver = {
   },
 } satisfies ChannelDriver<NtfySettings>
 
-function fromUrl(url: URL): FromUrl<NtfySettings> {
-  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${FORM}` }) as const
-  const [username, password] = [decoded(url.username), decoded(url.password)]
-  const topic = decoded(url.pathname.replace(/^\/|\/$/g, ''))
+function fromUrl(url: URL): ShortUrlResult<NtfySettings> {
+  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${URL_FORMAT}` }) as const
+  const [username, password] = [tryDecode(url.username), tryDecode(url.password)]
+  const topic = tryDecode(url.pathname.replace(/^\/|\/$/g, ''))
   const options = optionsOf(url, NAMES, IGNORED)
   if (url.host === '') return wrong('the host is missing')
   if (topic === undefined || !TOPIC.test(topic)) return wrong('exactly one topic must follow the host')
@@ -86,11 +87,11 @@ function fromUrl(url: URL): FromUrl<NtfySettings> {
     ok: true,
     settings: {
       server: `${scheme}://${url.host}`,
-      topic: new Disclosed(topic),
-      ...(bearer === undefined ? {} : { token: new Disclosed(bearer) }),
-      ...(username === '' ? {} : { username, password: new Disclosed(password) }),
+      topic: new InMemorySecret(topic),
+      ...(bearer === undefined ? {} : { token: new InMemorySecret(bearer) }),
+      ...(username === '' ? {} : { username, password: new InMemorySecret(password) }),
       ...(trustsAnybody ? { tls: { verify: false } } : {}),
-      ...alsoOf(options),
+      ...extraFieldsOf(options),
       timeout: 10_000,
     },
   }
@@ -99,9 +100,9 @@ function fromUrl(url: URL): FromUrl<NtfySettings> {
 /**
  * Keeps the options that bypass the cache, bypass Firebase or forward by email, because ignoring them would be unsafe.
  */
-function alsoOf(options: Options): Pick<NtfySettings, 'also'> {
-  const no = (name: 'cache' | 'firebase') => (options.isYes(name, true) === true ? {} : { [name]: 'no' })
+function extraFieldsOf(options: Options): Pick<NtfySettings, 'also'> {
+  const disabledField = (name: 'cache' | 'firebase') => (options.isYes(name, true) === true ? {} : { [name]: 'no' })
   const email = options.get('email')
-  const also = { ...no('cache'), ...no('firebase'), ...(email === undefined ? {} : { email }) }
+  const also = { ...disabledField('cache'), ...disabledField('firebase'), ...(email === undefined ? {} : { email }) }
   return Object.keys(also).length === 0 ? {} : { also }
 }

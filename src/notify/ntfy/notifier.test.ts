@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net'
 import fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
-import { Disclosed, Secret } from '../../config/secret.ts'
+import { InMemorySecret, Secret } from '../../config/secret.ts'
 import { ChannelServer } from '../../lab/servers/channels/channel-server.ts'
-import { NtfyManners, type NtfyOptions } from '../../lab/servers/channels/ntfy.ts'
+import { NtfyEmulator, type NtfyOptions } from '../../lab/servers/channels/ntfy.ts'
 import type { SendRequest } from '../../ports/notifier.ts'
 import { FAULTS, never, refusalOf } from '../testing/faults.ts'
 import { hostileMessage, missingIn } from '../testing/hostile-message.ts'
@@ -26,10 +26,10 @@ afterEach(async () => {
 })
 
 async function lab(options: NtfyOptions = {}, own: Partial<NtfySettings> = {}) {
-  const manners = new NtfyManners({ burst: Number.POSITIVE_INFINITY, ...options })
+  const manners = new NtfyEmulator({ burst: Number.POSITIVE_INFINITY, ...options })
   const server = await ChannelServer.open(manners)
   open.push(server)
-  const settings = { server: server.url, topic: new Disclosed(TOPIC), timeout: 5_000, ...own }
+  const settings = { server: server.url, topic: new InMemorySecret(TOPIC), timeout: 5_000, ...own }
   const notifier = await ntfyDriver.create('phone', settings)
   return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, never) }
 }
@@ -282,15 +282,15 @@ describe('credentials', () => {
   const basic = `Basic ${Buffer.from('phil:my:pass').toString('base64')}`
 
   it.each([
-    ['a token', bearer, { token: new Disclosed(token) }],
-    ['a password', basic, { username: 'phil', password: new Disclosed('my:pass') }],
+    ['a token', bearer, { token: new InMemorySecret(token) }],
+    ['a password', basic, { username: 'phil', password: new InMemorySecret('my:pass') }],
   ])('ntfy accepts a login with %s', async (_, authorization, own) => {
     const { send } = await lab({ authorization }, own)
     expect(await send(plainOrNot())).toMatchObject({ ok: true })
   })
 
   it('wrong or missing ntfy credentials are reported without being revealed', async () => {
-    const wrong = await lab({ authorization: 'Bearer other' }, { token: new Disclosed(token) })
+    const wrong = await lab({ authorization: 'Bearer other' }, { token: new InMemorySecret(token) })
     const missing = await lab({ authorization: bearer })
     for (const { send } of [wrong, missing]) {
       const outcome = refusalOf(await send(plainOrNot()))

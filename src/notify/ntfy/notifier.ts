@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto'
 import { SecretMissing } from '../../config/secret.ts'
-import { fullBucket, takeOne, untilFreeMs } from '../../core/alerts/delivery/rate.ts'
+import { fullBucket, takeToken, untilNextTokenMs } from '../../core/alerts/delivery/rate.ts'
 import { parseJsonObject } from '../../core/json.ts'
-import { type HttpAnswer, httpCall } from '../../http-client/call.ts'
+import { type HttpResponse, httpCall } from '../../http-client/call.ts'
 import type { Message, Notifier, ReadBack, SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { webAddress } from '../links.ts'
-import { fewWords, finalIfPlain, refused, refusedBy, unanswered, withSecrets } from '../outcome.ts'
-import type { Posted } from '../parts.ts'
+import { safeWebUrl } from '../links.ts'
+import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from '../outcome.ts'
+import type { PostResult } from '../parts.ts'
 import { sendText } from '../send-text.ts'
 import type { TextLimits, TextPart } from '../text-parts.ts'
-import { cut, oneLine } from '../wording.ts'
+import { oneLine, truncate } from '../wording.ts'
 import type { NtfySettings } from './driver.ts'
 
 /** How long a visitor must wait for the next request after using up its burst. */
@@ -19,7 +19,7 @@ const QUOTA_CODE = 42_908
 const QUOTA_WAIT_MS = 15 * 60_000
 
 /** The rate at which notifications may be cleared. It uses the part of ntfy.sh's limit that messages leave free. */
-const CLEARS = { burst: 8, refillMs: 60_000 }
+const CLEAR_RATE = { burst: 8, refillMs: 60_000 }
 
 type Access = {
   readonly topic: string
@@ -37,7 +37,7 @@ export class NtfyNotifier implements Notifier {
   readonly type = 'ntfy'
   readonly edits = 'end'
   readonly #settings: NtfySettings
-  #clears = fullBucket(CLEARS, performance.now())
+  #clears = fullBucket(CLEAR_RATE, performance.now())
 
   constructor(name: string, settings: NtfySettings) {
     this.name = name
@@ -52,13 +52,13 @@ export class NtfyNotifier implements Notifier {
         await this.#clear(edit, access, signal)
         return { ok: true }
       }
-      const message = withTitleAsIs(request.message)
+      const message = withEscapedTitle(request.message)
       const limits = plain ? PLAIN_LIMITS : LIMITS
       const way = { withinMs: this.#settings.timeout, signal }
       const outcome = await sendText({ ...request, message }, limits, way, async (part) => {
         const form = { topic: access.topic, also: this.#settings.also, plain }
         const answer = await this.#call('/', access, signal, JSON.stringify(publication(message, part, form)))
-        return answer.ok ? postedBy(answer, access, plain) : unanswered(answer)
+        return answer.ok ? toPostResult(answer, access, plain) : noResponse(answer)
       })
       if (outcome.ok && edit !== undefined) await this.#clear(edit, access, signal)
       // An alert's `ref` is stored only if the notification can be cleared later. Other messages need it for reading
@@ -72,8 +72,8 @@ export class NtfyNotifier implements Notifier {
   async #clear(ref: string, access: Access, signal: AbortSignal): Promise<void> {
     const [, , sequence] = ref.split(' ')
     const nowMs = performance.now()
-    if (sequence === undefined || untilFreeMs(this.#clears, CLEARS, nowMs) > 0) return
-    this.#clears = takeOne(this.#clears, CLEARS, nowMs)
+    if (sequence === undefined || untilNextTokenMs(this.#clears, CLEAR_RATE, nowMs) > 0) return
+    this.#clears = takeToken(this.#clears, CLEAR_RATE, nowMs)
     await this.#call(`/${access.topic}/${sequence}/clear`, access, signal, '', 'PUT')
   }
 
@@ -103,7 +103,8 @@ export class NtfyNotifier implements Notifier {
       // `since` is a time, because a message ID would return only the later messages.
       const answer = await this.#call(`/${topic}/json?poll=1&since=${time}&id=${id}`, access, signal)
       if (!answer.ok) return { ok: false, sentence: answer.sentence }
-      if (answer.status !== 200) return { ok: false, sentence: refusedBy(answer, wordsOf(answer, secrets)).sentence }
+      if (answer.status !== 200)
+        return { ok: false, sentence: failureFromStatus(answer, errorTextOf(answer, secrets)).sentence }
       const ids = answer.text.split('\n').flatMap((line) => (line.trim() === '' ? [] : [parseJsonObject(line)?.id]))
       if (ids.includes(undefined)) return { ok: false, sentence: 'the response is not a list of messages' }
       return { ok: true, found: ids.includes(id) }
@@ -133,7 +134,7 @@ export class NtfyNotifier implements Notifier {
   }
 }
 
-function postedBy(answer: HttpAnswer, { secrets }: Access, plain: boolean): Posted {
+function toPostResult(answer: HttpResponse, { secrets }: Access, plain: boolean): PostResult {
   const { id, time, code, sequence_id: sequence } = parseJsonObject(answer.text) ?? {}
   if (answer.status === 200) {
     if (typeof id === 'string' && /^[A-Za-z0-9]{1,64}$/.test(id)) {
@@ -145,14 +146,14 @@ function postedBy(answer: HttpAnswer, { secrets }: Access, plain: boolean): Post
       mayHaveArrived: true,
     })
   }
-  const refusal = finalIfPlain(refusedBy(answer, wordsOf(answer, secrets)), plain)
+  const refusal = finalIfPlain(failureFromStatus(answer, errorTextOf(answer, secrets)), plain)
   if (answer.status !== 429 || refusal.retryAfterMs !== undefined) return refusal
   return { ...refusal, retryAfterMs: code === QUOTA_CODE ? QUOTA_WAIT_MS : REFILL_MS }
 }
 
-function wordsOf({ text }: HttpAnswer, secrets: readonly string[]): string {
+function errorTextOf({ text }: HttpResponse, secrets: readonly string[]): string {
   const { error } = parseJsonObject(text) ?? {}
-  return typeof error === 'string' ? fewWords(error, secrets) : ''
+  return typeof error === 'string' ? redactedExcerpt(error, secrets) : ''
 }
 
 const ACTIONS_MAX = 3
@@ -212,13 +213,13 @@ function sequenceOf({ key }: Message, { first }: TextPart): string {
 /**
  * Breaks up MIME encoded words, which ntfy would decode in any title. This must happen before the title is measured.
  */
-function withTitleAsIs(message: Message): Message {
+function withEscapedTitle(message: Message): Message {
   return { ...message, title: message.title.replaceAll('=?', '= ?') }
 }
 
 function linkOf({ alerts }: TextPart): string | undefined {
   for (const { pageUrl, link, runbookUrl } of alerts) {
-    const found = webAddress(pageUrl) ?? webAddress(link) ?? webAddress(runbookUrl)
+    const found = safeWebUrl(pageUrl) ?? safeWebUrl(link) ?? safeWebUrl(runbookUrl)
     if (found !== undefined) return found
   }
   return undefined
@@ -227,12 +228,12 @@ function linkOf({ alerts }: TextPart): string | undefined {
 function runbooksOf({ alerts }: TextPart): object[] {
   const found = new Map<string, string>()
   for (const { runbookUrl, labels } of alerts) {
-    const url = webAddress(runbookUrl)
+    const url = safeWebUrl(runbookUrl)
     if (url !== undefined && !found.has(url)) found.set(url, oneLine(labels.alertname ?? ''))
   }
   return [...found].slice(0, ACTIONS_MAX).map(([url, name]) => ({
     action: 'view',
-    label: found.size === 1 || name === '' ? 'Runbook' : cut(`Runbook ${name}`, 40),
+    label: found.size === 1 || name === '' ? 'Runbook' : truncate(`Runbook ${name}`, 40),
     url,
   }))
 }

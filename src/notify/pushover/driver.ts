@@ -1,9 +1,9 @@
 import { z } from 'zod'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import { duration, secret } from '../../config/values.ts'
-import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../ports/notifier.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
-import { decoded, serverAddress } from '../addresses.ts'
+import { serverAddress, tryDecode } from '../addresses.ts'
 import { optionsOf } from '../short-url.ts'
 
 const DEVICES = /^[A-Za-z0-9_-]{1,25}(?:,[A-Za-z0-9_-]{1,25})*$/
@@ -52,9 +52,9 @@ export const pushoverDriver = {
   },
 } satisfies ChannelDriver<PushoverSettings>
 
-function fromUrl(url: URL): FromUrl<PushoverSettings> {
+function fromUrl(url: URL): ShortUrlResult<PushoverSettings> {
   const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${FORM}` }) as const
-  const token = decoded(url.password)
+  const token = tryDecode(url.password)
   const options = optionsOf(url, { devices: 'device' }, ['priority', 'title'])
   if (token === undefined || !KEY.test(token)) return wrong('the token of the application is missing')
   if (!KEY.test(url.host)) return wrong('the key of the user is missing')
@@ -65,8 +65,8 @@ function fromUrl(url: URL): FromUrl<PushoverSettings> {
   return {
     ok: true,
     settings: {
-      token: new Disclosed(token),
-      user: new Disclosed(url.host),
+      token: new InMemorySecret(token),
+      user: new InMemorySecret(url.host),
       ...(device === '' ? {} : { device }),
       untilAcknowledged: 'emergency',
       repeatEvery: 60_000,

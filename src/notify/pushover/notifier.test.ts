@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
-import { Disclosed, Secret } from '../../config/secret.ts'
+import { InMemorySecret, Secret } from '../../config/secret.ts'
 import { ChannelServer } from '../../lab/servers/channels/channel-server.ts'
-import { PushoverManners, type PushoverOptions } from '../../lab/servers/channels/pushover.ts'
+import { PushoverEmulator, type PushoverOptions } from '../../lab/servers/channels/pushover.ts'
 import type { Message, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { FAULTS, never, refusalOf } from '../testing/faults.ts'
 import { hostileMessage, missingIn } from '../testing/hostile-message.ts'
@@ -18,12 +18,12 @@ afterEach(async () => {
 })
 
 async function lab(options: PushoverOptions = {}, own: Partial<PushoverSettings> = {}) {
-  const manners = new PushoverManners({ token: TOKEN, user: USER, ...options })
+  const manners = new PushoverEmulator({ token: TOKEN, user: USER, ...options })
   const server = await ChannelServer.open(manners)
   open.push(server)
   const settings: PushoverSettings = {
-    token: new Disclosed(TOKEN),
-    user: new Disclosed(USER),
+    token: new InMemorySecret(TOKEN),
+    user: new InMemorySecret(USER),
     untilAcknowledged: 'emergency',
     repeatEvery: 60_000,
     repeatFor: 3_600_000,
@@ -242,8 +242,8 @@ describe('service failures', () => {
   })
 
   it.each([
-    ['token', { token: new Disclosed('s3cretWrong') }],
-    ['user', { user: new Disclosed('s3cretWrong') }],
+    ['token', { token: new InMemorySecret('s3cretWrong') }],
+    ['user', { user: new InMemorySecret('s3cretWrong') }],
   ])('an unknown Pushover %s is a permanent credentials failure', async (_, own) => {
     const { send } = await lab({}, own)
     const outcome = refusalOf(await send(rich()))

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto'
 import { parseJsonObject } from '../../core/json.ts'
-import { type HttpAnswer, httpCall } from '../../http-client/call.ts'
+import { type HttpResponse, httpCall } from '../../http-client/call.ts'
 import type { Message, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { webAddress } from '../links.ts'
-import { fewWords, finalIfPlain, refused, refusedBy, unanswered, withSecrets } from '../outcome.ts'
-import { type Posted, readProgress } from '../parts.ts'
+import { safeWebUrl } from '../links.ts'
+import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from '../outcome.ts'
+import { type PostResult, readProgress } from '../parts.ts'
 import { sendText } from '../send-text.ts'
 import type { TextLimits, TextPart } from '../text-parts.ts'
 import type { PushoverSettings } from './driver.ts'
@@ -38,15 +38,15 @@ export class PushoverNotifier implements Notifier {
       const { timeout } = this.#settings
       const [token, user] = [this.#settings.token.reveal(), this.#settings.user.reveal()]
       const { message, plain, edit, update, progress } = request
-      const goesOn = edit === undefined ? undefined : await this.#end(edit.split(' '), token, signal)
-      if (goesOn !== undefined) return goesOn
+      const cancelFailure = edit === undefined ? undefined : await this.#cancelRepeats(edit.split(' '), token, signal)
+      if (cancelFailure !== undefined) return cancelFailure
       if (update === true) return { ok: true }
       let isRepeated = false
       const ids = [...readProgress(progress).ids]
       const outcome = await sendText(request, LIMITS, { withinMs: timeout, signal }, async (part) => {
         const form = formOf(message, part, this.#settings, plain)
         const answer = await this.#call('messages.json', { token, user, ...form }, signal)
-        const posted = answer.ok ? postedBy(answer, [token, user], plain) : unanswered(answer)
+        const posted = answer.ok ? toPostResult(answer, [token, user], plain) : noResponse(answer)
         if (posted.ok) ids.push(posted.id)
         isRepeated ||= form.tags !== undefined
         return posted
@@ -65,11 +65,11 @@ export class PushoverNotifier implements Notifier {
    * Cancels the repetition of a message and returns the failure, if any. An unknown or expired receipt is not a
    * failure.
    */
-  async #end([tag = '', ...receipts]: readonly string[], token: string, signal: AbortSignal) {
+  async #cancelRepeats([tag = '', ...receipts]: readonly string[], token: string, signal: AbortSignal) {
     for (const path of [...receipts.map((receipt) => `${receipt}/cancel`), `cancel_by_tag/${tag}`]) {
       const answer = await this.#call(`receipts/${path}.json`, { token }, signal)
-      if (!answer.ok) return unanswered(answer)
-      if (answer.status === 429 || answer.status >= 500) return refusedBy(answer)
+      if (!answer.ok) return noResponse(answer)
+      if (answer.status === 429 || answer.status >= 500) return failureFromStatus(answer)
     }
     return undefined
   }
@@ -86,10 +86,10 @@ export class PushoverNotifier implements Notifier {
   }
 }
 
-function postedBy(answer: HttpAnswer, secrets: readonly string[], plain: boolean): Posted {
+function toPostResult(answer: HttpResponse, secrets: readonly string[], plain: boolean): PostResult {
   const { status: said, request, receipt, token, user, errors } = parseJsonObject(answer.text) ?? {}
   if (answer.status === 200 && said === 1) return { ok: true, id: String(receipt ?? request) }
-  const words = fewWords(Array.isArray(errors) ? errors.map(String).join(', ') : '', secrets)
+  const words = redactedExcerpt(Array.isArray(errors) ? errors.map(String).join(', ') : '', secrets)
   const sentence =
     words === '' ? `the server returned HTTP ${answer.status}` : `the server returned HTTP ${answer.status}: ${words}`
   if (answer.status === 200) {
@@ -97,7 +97,7 @@ function postedBy(answer: HttpAnswer, secrets: readonly string[], plain: boolean
       mayHaveArrived: true,
     })
   }
-  const refusal = refusedBy(answer, words)
+  const refusal = failureFromStatus(answer, words)
   // The quota is checked first, because Pushover has also reported the token as invalid when the quota was exhausted.
   const usedUp = answer.status === 429 || (answer.status === 400 && /exceeded .*limit/i.test(words))
   if (usedUp) return refused('rate-limited', 'later', sentence, { retryAfterMs: waitOf(answer) })
@@ -106,7 +106,7 @@ function postedBy(answer: HttpAnswer, secrets: readonly string[], plain: boolean
   return finalIfPlain(refusal, plain)
 }
 
-function waitOf({ headers, retryAfterMs }: HttpAnswer): number {
+function waitOf({ headers, retryAfterMs }: HttpResponse): number {
   if (retryAfterMs !== undefined) return retryAfterMs
   const resetMs = Number(headers['x-limit-app-reset']) * 1000
   if (!Number.isFinite(resetMs)) return PAUSE_MS
@@ -163,9 +163,9 @@ function priorityOf({ kind, status, severity }: Message, { first }: TextPart, se
 
 function linkOf({ alerts }: TextPart): Readonly<Record<string, string>> {
   for (const { pageUrl, link, runbookUrl } of alerts) {
-    const page = webAddress(pageUrl) ?? webAddress(link)
+    const page = safeWebUrl(pageUrl) ?? safeWebUrl(link)
     if (page !== undefined) return { url: page, url_title: 'Open' }
-    const runbook = webAddress(runbookUrl)
+    const runbook = safeWebUrl(runbookUrl)
     if (runbook !== undefined) return { url: runbook, url_title: 'Runbook' }
   }
   return {}

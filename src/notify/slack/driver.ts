@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import { duration, secret } from '../../config/values.ts'
-import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../ports/notifier.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import { optionsOf } from '../short-url.ts'
 
@@ -52,7 +52,7 @@ const IGNORED = ['botname', 'username', 'icon', 'icon_emoji', 'icon_url', 'color
 /**
  * Parses shoutrrr's `slack://hook:T-B-X@webhook` or `slack://NAME@T/B/X`. T, B and X are the parts of the webhook URL.
  */
-export function fromUrl(url: URL): FromUrl<SlackSettings> {
+export function fromUrl(url: URL): ShortUrlResult<SlackSettings> {
   const { username, password, hostname, pathname } = url
   const isHook = username === 'hook' && hostname === 'webhook'
   const parts = isHook ? password.split(/[-,/]/) : [hostname, ...pathname.split('/').slice(1)]
@@ -64,6 +64,6 @@ export function fromUrl(url: URL): FromUrl<SlackSettings> {
   if (options === undefined) return { ok: false, sentence: 'only thread_ts may follow the ?' }
   const parsed = schema.omit({ webhook: true }).safeParse({ thread: options.get('thread') })
   if (!parsed.success) return { ok: false, sentence: `thread_ts: ${parsed.error.issues[0]?.message}` }
-  const webhook = new Disclosed(`https://hooks.slack.com/services/${parts.join('/')}`)
+  const webhook = new InMemorySecret(`https://hooks.slack.com/services/${parts.join('/')}`)
   return { ok: true, settings: { ...parsed.data, webhook } }
 }

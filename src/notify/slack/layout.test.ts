@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { refusalOf } from '../../lab/servers/channels/slack-form.ts'
+import { slackErrorOf } from '../../lab/servers/channels/slack-form.ts'
 import { MARKUP } from '../testing/markup.ts'
 import { numberedMessage } from '../testing/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
@@ -16,7 +16,7 @@ describe('the posts of a message', () => {
         const parts = [...partsFrom(0, { message, plain, mention: MENTION })]
         let from = 0
         for (const [index, { alerts, body }] of parts.entries()) {
-          expect(refusalOf(body)).toBeUndefined()
+          expect(slackErrorOf(body)).toBeUndefined()
           if (body.blocks === undefined) expect(body.text.length).toBeLessThanOrEqual(4000)
           if (index > 0) expect([...partsFrom(from, { message, plain, mention: MENTION })]).toEqual(parts.slice(index))
           from += alerts
@@ -38,7 +38,7 @@ describe('the posts of a message', () => {
     ] as const) {
       const message = sampleMessage({ alerts: Array.from({ length: count }, () => alert) })
       const parts = [...partsFrom(0, { message, plain: false, mention: [] })]
-      for (const { body } of parts) expect(refusalOf(body)).toBeUndefined()
+      for (const { body } of parts) expect(slackErrorOf(body)).toBeUndefined()
       expect(parts.length).toBeLessThanOrEqual(max)
     }
   })
@@ -47,7 +47,7 @@ describe('the posts of a message', () => {
     const alerts = Array.from({ length: 100 }, () => sampleAlert({ description: '', timeline: [] }))
     const message = sampleMessage({ alerts, late: 'late' })
     for (const { body } of partsFrom(0, { message, plain: false, mention: MENTION })) {
-      expect(refusalOf(body)).toBeUndefined()
+      expect(slackErrorOf(body)).toBeUndefined()
       expect(body.blocks?.length).toBeGreaterThan(25)
     }
   })

@@ -1,19 +1,19 @@
 import type { Message, MessageAlert } from '../../ports/notifier.ts'
-import { type Escape, longestBeginning } from '../fit.ts'
+import { type Escape, escapeAndTruncate } from '../fit.ts'
 import { linesWithoutLinks, links } from '../links.ts'
-import { type Part, packed, share, written } from '../parts.ts'
-import { alertLines, isAllInTitle, mark, oneLine, titleLine } from '../wording.ts'
+import { mapLazily, type Part, packIntoGroups, sizePerAlert } from '../parts.ts'
+import { alertLines, isAllInTitle, oneLine, severityLabel, titleLine } from '../wording.ts'
 
 /** A message may have 50 blocks. Each alert takes up to three, and the heading takes the rest. */
 const MAX_ALERTS = 15
 /** Slack has an undocumented limit of just over 13,000 characters for all blocks (`msg_blocks_too_long`). */
-const MAX_IN_BLOCKS = 9000
+const MAX_TOTAL_BLOCK_LENGTH = 9000
 /** Slack displays longer text poorly (https://docs.slack.dev/changelog/2018-truncating-really-long-messages). */
 const MAX_PLAIN = 4000
 /** A section may have 3000 characters. This slightly lower limit lets three alerts fit in one post. */
-const MAX_OF_AN_ALERT = 2900
+const MAX_ALERT_LENGTH = 2900
 const MAX_TITLE = 400
-const MAX_LATE = 400
+const MAX_DELAY_NOTE_LENGTH = 400
 
 /**
  * The body of a post. `text` appears in notifications and is the whole message if there are no `blocks`. `mrkdwn:
@@ -33,11 +33,11 @@ export function partsFrom(from: number, layout: Layout): Iterable<Part<Post>> {
 
 function* richParts(from: number, layout: Layout): Generator<Part<Post>> {
   const { message } = layout
-  const max = share(message.alerts.length, { total: 40_000, min: 400, max: MAX_OF_AN_ALERT })
-  const bodies = written(message.alerts.slice(from), (alert) => blocksOf(alert, message, max))
-  const text = longestBeginning(titleLine(message), MAX_TITLE, asText)
+  const max = sizePerAlert(message.alerts.length, { total: 40_000, min: 400, max: MAX_ALERT_LENGTH })
+  const bodies = mapLazily(message.alerts.slice(from), (alert) => blocksOf(alert, message, max))
+  const text = escapeAndTruncate(titleLine(message), MAX_TITLE, escapeText)
   let isFirst = from === 0
-  for (const group of packed(bodies, { count: MAX_ALERTS, size: MAX_IN_BLOCKS, sizeOf })) {
+  for (const group of packIntoGroups(bodies, { count: MAX_ALERTS, size: MAX_TOTAL_BLOCK_LENGTH, sizeOf })) {
     const body = group.flatMap((blocks, nth) => (nth === 0 ? blocks : [DIVIDER, ...blocks]))
     yield { alerts: group.length, body: { text, mrkdwn: false, blocks: [...headOf(layout, isFirst), ...body] } }
     isFirst = false
@@ -51,7 +51,9 @@ function headOf({ message, mention }: Layout, isFirst: boolean): Block[] {
   return [
     header(title),
     ...(pinged === '' ? [] : [markup(pinged)]),
-    ...(message.late === undefined || oneLine(message.late) === '' ? [] : [section(oneLine(message.late), MAX_LATE)]),
+    ...(message.late === undefined || oneLine(message.late) === ''
+      ? []
+      : [section(oneLine(message.late), MAX_DELAY_NOTE_LENGTH)]),
   ]
 }
 
@@ -59,7 +61,7 @@ function headOf({ message, mention }: Layout, isFirst: boolean): Block[] {
  * Renders one alert in at most `max` characters. Links are rendered as text if they would take too much of the room.
  */
 function blocksOf(alert: MessageAlert, message: Message, max: number): Block[] {
-  const head = isAllInTitle(message) ? [] : [oneLine(`${mark(alert)} ${alert.summary}`)]
+  const head = isAllInTitle(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
   const found = links(alert)
   const row = found.length === 0 ? [] : [linkRow(found)]
   if (sizeOf(row) > max / 3) return [section([...head, ...alertLines(alert, message)].join('\n'), max)]
@@ -67,18 +69,18 @@ function blocksOf(alert: MessageAlert, message: Message, max: number): Block[] {
 }
 
 function* plainParts(from: number, { message, mention }: Layout): Generator<Part<Post>> {
-  const title = longestBeginning(titleLine(message), MAX_TITLE, asText)
-  const late = longestBeginning(oneLine(message.late ?? ''), MAX_LATE, asText)
+  const title = escapeAndTruncate(titleLine(message), MAX_TITLE, escapeText)
+  const late = escapeAndTruncate(oneLine(message.late ?? ''), MAX_DELAY_NOTE_LENGTH, escapeText)
   const first = [mentions(message, mention), title, late].filter((line) => line !== '').join('\n')
   const next = `${title} (continued)`
   const room = MAX_PLAIN - Math.max(first.length, next.length)
-  const max = share(message.alerts.length, { total: 20_000, min: 400, max: room - 2 })
-  const texts = written(message.alerts.slice(from), (alert) => {
-    const head = isAllInTitle(message) ? [] : [oneLine(`${mark(alert)} ${alert.summary}`)]
-    return longestBeginning([...head, ...alertLines(alert, message)].join('\n'), max, asText)
+  const max = sizePerAlert(message.alerts.length, { total: 20_000, min: 400, max: room - 2 })
+  const texts = mapLazily(message.alerts.slice(from), (alert) => {
+    const head = isAllInTitle(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
+    return escapeAndTruncate([...head, ...alertLines(alert, message)].join('\n'), max, escapeText)
   })
   let head = from === 0 ? first : next
-  for (const group of packed(texts, { count: MAX_PLAIN, size: room, sizeOf: (text) => text.length + 2 })) {
+  for (const group of packIntoGroups(texts, { count: MAX_PLAIN, size: room, sizeOf: (text) => text.length + 2 })) {
     yield { alerts: group.length, body: { text: [head, ...group].join('\n\n'), mrkdwn: false } }
     head = next
   }
@@ -111,13 +113,13 @@ const MAX_HEADER = 150
 const DIVIDER: Block = { type: 'divider' }
 
 export function header(text: string, ending = ''): Block {
-  const beginning = longestBeginning(text, MAX_HEADER - ending.length, asText)
+  const beginning = escapeAndTruncate(text, MAX_HEADER - ending.length, escapeText)
   return { type: 'header', text: { type: 'plain_text', text: `${beginning}${ending}`, emoji: false } }
 }
 
 /** Builds a section from untrusted text. `max` must not exceed 3000 characters. */
 export function section(text: string, max: number): Block {
-  return { type: 'section', text: { type: 'plain_text', text: longestBeginning(text, max, asText), emoji: false } }
+  return { type: 'section', text: { type: 'plain_text', text: escapeAndTruncate(text, max, escapeText), emoji: false } }
 }
 
 /** Builds a section from trusted markup that the watchdog generated. */
@@ -148,4 +150,4 @@ const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', 
  * Escapes untrusted text. Slack recognises mentions, links and other control sequences only between `<` and `>`
  * (https://docs.slack.dev/messaging/formatting-message-text#escaping).
  */
-const asText: Escape = (character) => ENTITIES[character] ?? character
+const escapeText: Escape = (character) => ENTITIES[character] ?? character

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import { ChannelServer } from '../../lab/servers/channels/channel-server.ts'
-import { SlackManners, type SlackOptions } from '../../lab/servers/channels/slack.ts'
+import { SlackEmulator, type SlackOptions } from '../../lab/servers/channels/slack.ts'
 import type { SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { FAULTS, never } from '../testing/faults.ts'
 import { numberedMessage, tokenOf, tokensIn } from '../testing/numbered-message.ts'
@@ -14,14 +14,14 @@ const open: ChannelServer[] = []
 afterEach(() => Promise.all(open.splice(0).map((server) => server.stop())))
 
 async function bench(options: SlackOptions = {}, settings: Record<string, unknown> = {}) {
-  const manners = new SlackManners({
+  const manners = new SlackEmulator({
     service: 'T12345678/B12345678/hunter2hunter2hunter2xx',
     bucket: { calls: 1000, windowMs: 1000, now: () => 0 },
     ...options,
   })
   const server = await ChannelServer.open(manners)
   open.push(server)
-  const webhook = new Disclosed(`${server.url}${manners.path}`)
+  const webhook = new InMemorySecret(`${server.url}${manners.path}`)
   const parsed = schema.omit({ webhook: true }).parse(settings)
   const notifier = new SlackNotifier('ops', { ...parsed, webhook })
   const send = (request: Partial<SendRequest> = {}) =>
@@ -130,7 +130,7 @@ describe('service failures', () => {
 
   it('a deleted Slack webhook is a permanent failure', async () => {
     const { server } = await bench()
-    const webhook = new Disclosed(`${server.url}/services/T12345678/B12345678/hunter2hunter2old`)
+    const webhook = new InMemorySecret(`${server.url}/services/T12345678/B12345678/hunter2hunter2old`)
     const outcome = await new SlackNotifier('ops', { webhook, mention: [], timeout: 5000 }).send(
       { message: sampleMessage(), plain: false },
       never,
@@ -156,7 +156,7 @@ describe('service failures', () => {
   })
 
   it.each(['', 'not a url hunter2', 'ftp://hunter2/x'])('the invalid Slack webhook %j is rejected', async (text) => {
-    const notifier = new SlackNotifier('ops', { webhook: new Disclosed(text), mention: [], timeout: 5000 })
+    const notifier = new SlackNotifier('ops', { webhook: new InMemorySecret(text), mention: [], timeout: 5000 })
     const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
     expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', advice: 'later' })
   })

@@ -1,7 +1,7 @@
 import { httpCall } from '../../http-client/call.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { fewWords, finalIfPlain, refused, refusedBy, unanswered, withSecrets } from '../outcome.ts'
-import { isAllSent, type Posted, readProgress, sendParts, stoppedAt } from '../parts.ts'
+import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from '../outcome.ts'
+import { failureWithProgress, isAllSent, type PostResult, readProgress, sendParts } from '../parts.ts'
 import type { SlackSettings } from './driver.ts'
 import { type Post, partsFrom } from './layout.ts'
 
@@ -29,14 +29,16 @@ export class SlackNotifier implements Notifier {
       const parts = isSent ? [] : partsFrom(before.alerts, { message, plain, mention })
       const way = { withinMs: timeout, signal, now: () => performance.now() }
       const end = await sendParts(parts, before, (post) => this.#post(url, post, signal), way)
-      return end.stopped === undefined ? { ok: true } : stoppedAt(finalIfPlain(end.stopped, plain), end.progress)
+      return end.stopped === undefined
+        ? { ok: true }
+        : failureWithProgress(finalIfPlain(end.stopped, plain), end.progress)
     })
   }
 
   async close(): Promise<void> {}
 
   /** Sends one post. Slack returns no ID for it, so the literal `ok` is used as the ID. */
-  async #post(url: URL, post: Post, signal: AbortSignal): Promise<Posted> {
+  async #post(url: URL, post: Post, signal: AbortSignal): Promise<PostResult> {
     const { thread, timeout } = this.#settings
     const answer = await httpCall({
       url: url.href,
@@ -45,9 +47,12 @@ export class SlackNotifier implements Notifier {
       timeoutMs: timeout,
       signal,
     })
-    if (!answer.ok) return unanswered(answer)
-    const words = fewWords(answer.text, [url.pathname, ...url.pathname.split('/').filter((part) => part.length > 7)])
-    if (answer.status !== 200) return refusedBy(answer, words)
+    if (!answer.ok) return noResponse(answer)
+    const words = redactedExcerpt(answer.text, [
+      url.pathname,
+      ...url.pathname.split('/').filter((part) => part.length > 7),
+    ])
+    if (answer.status !== 200) return failureFromStatus(answer, words)
     if (answer.text.trim() === 'ok') return { ok: true, id: 'ok' }
     const sentence = 'the response (HTTP 200) is not from Slack: check the webhook URL'
     return refused('malformed-answer', 'later', sentence, { mayHaveArrived: true })

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import { duration, secret } from '../../config/values.ts'
-import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../ports/notifier.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import { optionsOf } from '../short-url.ts'
 
@@ -50,7 +50,7 @@ const NAMES = { chats: 'chats', channels: 'chats', notification: 'notification' 
 const IGNORED = ['preview', 'parsemode', 'title']
 
 /** Parses shoutrrr's `telegram://TOKEN@telegram?chats=ID,ID:THREAD,@name`. `notification=no` turns off the sound. */
-export function fromUrl(url: URL): FromUrl<TelegramSettings> {
+export function fromUrl(url: URL): ShortUrlResult<TelegramSettings> {
   const { username, password, hostname } = url
   if (hostname !== 'telegram' || !/^\d+$/.test(username) || !/^[\w-]+$/.test(password)) {
     return { ok: false, sentence: 'telegram://TOKEN@telegram?chats=ID is expected, with the token of the bot' }
@@ -63,5 +63,5 @@ export function fromUrl(url: URL): FromUrl<TelegramSettings> {
   const silent = options.isYes('notification', true) === false
   const parsed = schema.omit({ token: true }).safeParse({ chats, silent })
   if (!parsed.success) return { ok: false, sentence: `chats: ${parsed.error.issues[0]?.message}` }
-  return { ok: true, settings: { ...parsed.data, token: new Disclosed(`${username}:${password}`) } }
+  return { ok: true, settings: { ...parsed.data, token: new InMemorySecret(`${username}:${password}`) } }
 }

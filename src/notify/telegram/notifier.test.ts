@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import { ChannelServer } from '../../lab/servers/channels/channel-server.ts'
-import { TelegramManners, type TelegramOptions } from '../../lab/servers/channels/telegram.ts'
+import { TelegramEmulator, type TelegramOptions } from '../../lab/servers/channels/telegram.ts'
 import type { SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { FAULTS, never } from '../testing/faults.ts'
 import { numberedMessage, tokenOf, tokensIn } from '../testing/numbered-message.ts'
@@ -20,7 +20,7 @@ const C = '@my_alerts'
 async function bench(options: TelegramOptions = {}, settings: Record<string, unknown> = {}) {
   let now = 1000
   const clock = () => now
-  const manners = new TelegramManners({
+  const manners = new TelegramEmulator({
     token: '123456:hunter2-bot',
     chats: { [A]: { topics: [7] }, [B]: {}, [C]: {} },
     bucket: { calls: 1000, windowMs: 1000, now: clock },
@@ -29,7 +29,7 @@ async function bench(options: TelegramOptions = {}, settings: Record<string, unk
   const server = await ChannelServer.open(manners)
   open.push(server)
   const parsed = schema.omit({ token: true }).parse({ chats: A, apiUrl: server.url, ...settings })
-  const token = new Disclosed('123456:hunter2-bot')
+  const token = new InMemorySecret('123456:hunter2-bot')
   const make = () => new TelegramNotifier('ops', { ...parsed, token }, clock)
   const notifier = make()
   const send = (request: Partial<SendRequest> = {}, by = notifier) =>
@@ -181,7 +181,7 @@ describe('service failures', () => {
     async (text) => {
       const { server } = await bench()
       const settings = schema.omit({ token: true }).parse({ chats: A, apiUrl: server.url })
-      const notifier = new TelegramNotifier('ops', { ...settings, token: new Disclosed(text) })
+      const notifier = new TelegramNotifier('ops', { ...settings, token: new InMemorySecret(text) })
       const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
       expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', advice: 'later' })
       expect(server.requests).toEqual([])
@@ -314,7 +314,7 @@ describe('an edit', () => {
   it('an edit of a deleted Telegram message is sent as a new message', async () => {
     const { manners, send } = await bench({}, { chats: [A, B] })
     const ref = refIn(await send())
-    manners.takeAway(101)
+    manners.deleteMessage(101)
     const refusal = refusalIn(await send({ message: resolved, edit: ref }))
     expect(refusal).toMatchObject({ code: 'not-found', advice: 'anew' })
     expect(refusal.progress).toBeUndefined()
@@ -328,14 +328,14 @@ describe('an edit', () => {
   ])('an edit that can never succeed is sent as a new message: %s', async (description) => {
     const { manners, send } = await bench()
     const ref = refIn(await send())
-    manners.fix(101, description)
+    manners.blockEdits(101, description)
     expect(refusalIn(await send({ message: resolved, edit: ref }))).toMatchObject({ advice: 'anew' })
   })
 
   it('an edit that is rejected for an unknown reason is retried in the plain form and then as a new message', async () => {
     const { manners, send } = await bench()
     const ref = refIn(await send())
-    manners.fix(101, 'SOMETHING_NEW')
+    manners.blockEdits(101, 'SOMETHING_NEW')
     expect(refusalIn(await send({ message: resolved, edit: ref }))).toMatchObject({ advice: 'plain' })
     expect(refusalIn(await send({ message: resolved, edit: ref, plain: true }))).toMatchObject({ advice: 'anew' })
   })

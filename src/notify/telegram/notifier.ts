@@ -1,27 +1,35 @@
 import { parseJsonObject } from '../../core/json.ts'
-import { type HttpAnswer, type HttpFailure, httpCall } from '../../http-client/call.ts'
+import { type HttpFailure, type HttpResponse, httpCall } from '../../http-client/call.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { fewWords, finalIfPlain, refused, refusedBy, resendIfFinal, unanswered, withSecrets } from '../outcome.ts'
+import {
+  failureFromStatus,
+  finalIfPlain,
+  noResponse,
+  redactedExcerpt,
+  refused,
+  resendIfFinal,
+  withSecrets,
+} from '../outcome.ts'
 import {
   isAllSent,
-  NOTHING_YET,
-  type Posted,
+  NO_PROGRESS,
+  type PostResult,
   type Progress,
-  progressIn,
+  parseProgress,
   type Refusal,
-  rest,
   sendParts,
+  waitForRateLimit,
 } from '../parts.ts'
 import type { TelegramSettings } from './driver.ts'
 import { type Post, partsFrom } from './layout.ts'
 
 /** The delivery progress of a message in each chat. */
-type InChats = Readonly<Record<string, Progress>>
+type ProgressByChat = Readonly<Record<string, Progress>>
 
 type Refused = { readonly chat: string; readonly refusal: Refusal }
 
 /** If several chats fail, the advice that comes first in this list wins. */
-const URGENCY = ['anew', 'later', 'plain', 'never'] as const
+const ADVICE_PRIORITY = ['anew', 'later', 'plain', 'never'] as const
 
 /**
  * Sends messages through a Telegram bot. It can edit them but not read them back, because bots cannot read chat
@@ -35,7 +43,7 @@ export class TelegramNotifier implements Notifier {
   readonly #client: TelegramClient
   readonly #now: () => number
   /** The time until which each chat is rate-limited. */
-  readonly #restUntil = new Map<string, number>()
+  readonly #rateLimitedUntil = new Map<string, number>()
 
   constructor(name: string, settings: TelegramSettings, now = () => performance.now()) {
     this.name = name
@@ -47,16 +55,16 @@ export class TelegramNotifier implements Notifier {
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return withSecrets(async () => {
       if (!this.#client.hasToken()) return refused('rejected', 'later', 'the token is not of the form 123456:ABC-DEF')
-      const before = inChats(request.progress)
-      const old = inChats(request.edit)
-      let reached: InChats = before
+      const before = parseChatProgress(request.progress)
+      const old = parseChatProgress(request.edit)
+      let reached: ProgressByChat = before
       const refusals: Refused[] = []
       for (const chat of this.#settings.chats) {
         const { progress, stopped } = await this.#sendTo(chat, request, before[chat], old[chat], signal)
         reached = { ...reached, [chat]: progress }
         if (stopped !== undefined) refusals.push({ chat, refusal: stopped })
         // The service itself is failing, so the remaining chats would fail too.
-        if (stopped !== undefined && isOfService(stopped)) break
+        if (stopped !== undefined && isServiceFailure(stopped)) break
       }
       return this.#outcome(reached, refusals, request)
     })
@@ -67,12 +75,12 @@ export class TelegramNotifier implements Notifier {
   async #sendTo(
     chat: string,
     { message, plain }: SendRequest,
-    before = NOTHING_YET,
-    { ids: old } = NOTHING_YET,
+    before = NO_PROGRESS,
+    { ids: old } = NO_PROGRESS,
     signal: AbortSignal,
   ): Promise<{ readonly progress: Progress; readonly stopped?: Refusal }> {
     if (isAllSent(before, message.alerts.length)) return { progress: before }
-    const waiting = await rest((this.#restUntil.get(chat) ?? 0) - this.#now(), signal)
+    const waiting = await waitForRateLimit((this.#rateLimitedUntil.get(chat) ?? 0) - this.#now(), signal)
     if (waiting !== undefined) return { progress: before, stopped: waiting }
     const post = async (body: Post, index: number) => {
       const id = old[index]
@@ -85,7 +93,7 @@ export class TelegramNotifier implements Notifier {
     const end = await sendParts(partsFrom(before.alerts, message, plain), before, post, way)
     if (end.stopped !== undefined) {
       const { code, retryAfterMs = 0 } = end.stopped
-      if (code === 'rate-limited') this.#restUntil.set(chat, this.#now() + retryAfterMs)
+      if (code === 'rate-limited') this.#rateLimitedUntil.set(chat, this.#now() + retryAfterMs)
       return end
     }
     // An edited message may need fewer posts than it had.
@@ -93,9 +101,9 @@ export class TelegramNotifier implements Notifier {
     return end
   }
 
-  #outcome(reached: InChats, refusals: readonly Refused[], { message, plain }: SendRequest): SendOutcome {
+  #outcome(reached: ProgressByChat, refusals: readonly Refused[], { message, plain }: SendRequest): SendOutcome {
     const written = Object.fromEntries(Object.entries(reached).filter(([, { ids }]) => ids.length > 0))
-    const advice = URGENCY.find((wanted) => refusals.some(({ refusal }) => refusal.advice === wanted))
+    const advice = ADVICE_PRIORITY.find((wanted) => refusals.some(({ refusal }) => refusal.advice === wanted))
     const first = refusals.find(({ refusal }) => refusal.advice === advice)
     if (first === undefined) return { ok: true, ref: JSON.stringify(written) }
     const waits = refusals.flatMap(({ refusal }) => refusal.retryAfterMs ?? [])
@@ -114,16 +122,16 @@ export class TelegramNotifier implements Notifier {
   }
 }
 
-function isOfService({ code, advice }: Refusal): boolean {
+function isServiceFailure({ code, advice }: Refusal): boolean {
   return (advice === 'later' && code !== 'rate-limited') || code === 'credentials-refused'
 }
 
 /** Parses the progress from an earlier attempt. Invalid input means that nothing has been sent. */
-function inChats(text: string | undefined): InChats {
+function parseChatProgress(text: string | undefined): ProgressByChat {
   const found = Object.entries(parseJsonObject(text ?? '') ?? {})
   return Object.fromEntries(
     found.flatMap(([chat, value]) => {
-      const progress = progressIn(value)
+      const progress = parseProgress(value)
       return progress === undefined ? [] : [[chat, progress]]
     }),
   )
@@ -133,7 +141,7 @@ function inChats(text: string | undefined): InChats {
 class TelegramClient {
   readonly #settings: TelegramSettings
   /** Maps the configured ID of each group that has become a supergroup to its new ID. */
-  readonly #moved = new Map<string, string>()
+  readonly #migratedChats = new Map<string, string>()
 
   constructor(settings: TelegramSettings) {
     this.#settings = settings
@@ -143,21 +151,25 @@ class TelegramClient {
     return /^\d+:[\w-]+$/.test(this.#token())
   }
 
-  async post(chat: string, post: Post, signal: AbortSignal): Promise<Posted> {
+  async post(chat: string, post: Post, signal: AbortSignal): Promise<PostResult> {
     const { silent, threadId } = this.#settings
     const [id = '', topic] = chat.split(':')
     const thread = topic === undefined ? threadId : Number(topic)
     // The general topic has the ID 1 and is addressed by omitting the thread ID.
-    const options = { disable_notification: silent, message_thread_id: thread === 1 ? undefined : thread, ...quiet }
+    const options = {
+      disable_notification: silent,
+      message_thread_id: thread === 1 ? undefined : thread,
+      ...NO_LINK_PREVIEW,
+    }
     const token = this.#token()
-    return postedOf(await this.#toChat('sendMessage', token, id, { ...post, ...options }, signal), token)
+    return toPostResult(await this.#toChat('sendMessage', token, id, { ...post, ...options }, signal), token)
   }
 
-  async edit(chat: string, message: string, post: Post, signal: AbortSignal): Promise<Posted> {
+  async edit(chat: string, message: string, post: Post, signal: AbortSignal): Promise<PostResult> {
     const [id = ''] = chat.split(':')
     const token = this.#token()
-    const body = { ...post, message_id: Number(message), ...quiet }
-    return postedOf(await this.#toChat('editMessageText', token, id, body, signal), token, message)
+    const body = { ...post, message_id: Number(message), ...NO_LINK_PREVIEW }
+    return toPostResult(await this.#toChat('editMessageText', token, id, body, signal), token, message)
   }
 
   /** Deletes a post and ignores failures. For example, Telegram does not delete messages older than two days. */
@@ -171,10 +183,10 @@ class TelegramClient {
   }
 
   async #toChat(method: string, token: string, id: string, body: object, signal: AbortSignal) {
-    const answer = await this.#call(method, token, this.#moved.get(id) ?? id, body, signal)
-    const moved = movedTo(answer)
+    const answer = await this.#call(method, token, this.#migratedChats.get(id) ?? id, body, signal)
+    const moved = migratedChatId(answer)
     if (moved === undefined) return answer
-    this.#moved.set(id, moved)
+    this.#migratedChats.set(id, moved)
     return this.#call(method, token, moved, body, signal)
   }
 
@@ -184,7 +196,7 @@ class TelegramClient {
     id: string,
     body: object,
     signal: AbortSignal,
-  ): Promise<HttpAnswer | HttpFailure> {
+  ): Promise<HttpResponse | HttpFailure> {
     return httpCall({
       url: `${this.#settings.apiUrl.replace(/\/+$/, '')}/bot${token}/${method}`,
       headers: { 'content-type': 'application/json' },
@@ -196,30 +208,30 @@ class TelegramClient {
 }
 
 /** Link previews are disabled so that a graph does not appear below every alert. */
-const quiet = { link_preview_options: { is_disabled: true } }
+const NO_LINK_PREVIEW = { link_preview_options: { is_disabled: true } }
 
 /** The common format of Bot API responses (https://core.telegram.org/bots/api#making-requests). */
-type Said = {
+type TelegramResponse = {
   readonly ok?: unknown
   readonly description?: unknown
   readonly result?: { readonly message_id?: unknown } | boolean
   readonly parameters?: { readonly retry_after?: unknown; readonly migrate_to_chat_id?: unknown }
 }
 
-const NOT_THERE =
+const CHAT_NOT_FOUND =
   /chat not found|message thread not found|group is deactivated|PEER_ID_INVALID|TOPIC_(?:CLOSED|DELETED)/i
 /**
  * Matches errors for edits that can never succeed. The Bot API passes on the upper-case codes from Telegram's servers.
  */
-const GONE =
+const MESSAGE_NOT_EDITABLE =
   /message to edit not found|message can't be edited|no text in the message to edit|MESSAGE_(?:ID_INVALID|EDIT_TIME_EXPIRED|AUTHOR_REQUIRED)/i
 
 /**
  * Interprets the response to a post or an edit. `edited` is the ID of the edited message. An edit that changes nothing
  * succeeds.
  */
-function postedOf(answer: HttpAnswer | HttpFailure, token: string, edited?: string): Posted {
-  if (!answer.ok) return unanswered(answer)
+function toPostResult(answer: HttpResponse | HttpFailure, token: string, edited?: string): PostResult {
+  if (!answer.ok) return noResponse(answer)
   const said = bodyOf(answer)
   if (answer.status !== 200) {
     if (edited !== undefined && /message is not modified/i.test(String(said?.description)))
@@ -235,15 +247,15 @@ function postedOf(answer: HttpAnswer | HttpFailure, token: string, edited?: stri
 }
 
 /** Returns the new chat ID if the response says that the group has become a supergroup. */
-export function movedTo(answer: HttpAnswer | HttpFailure): string | undefined {
+export function migratedChatId(answer: HttpResponse | HttpFailure): string | undefined {
   const id = answer.ok && answer.status === 400 ? bodyOf(answer)?.parameters?.migrate_to_chat_id : undefined
   return Number.isInteger(id) ? String(id) : undefined
 }
 
-function refusalOf(answer: HttpAnswer, said: Said | undefined, token: string): Refusal {
+function refusalOf(answer: HttpResponse, said: TelegramResponse | undefined, token: string): Refusal {
   const { status } = answer
   const secrets = [token, token.split(':')[1] ?? '']
-  const words = fewWords(typeof said?.description === 'string' ? said.description : answer.text, secrets)
+  const words = redactedExcerpt(typeof said?.description === 'string' ? said.description : answer.text, secrets)
   const sentence = `the server returned HTTP ${status}: ${words}`
   if (status === 429) {
     const seconds = said?.parameters?.retry_after
@@ -251,15 +263,15 @@ function refusalOf(answer: HttpAnswer, said: Said | undefined, token: string): R
       typeof seconds === 'number' && seconds >= 0 && seconds <= 86_400 ? Math.ceil(seconds * 1000) : undefined
     return refused('rate-limited', 'later', sentence, { retryAfterMs: askedMs ?? answer.retryAfterMs ?? 1000 })
   }
-  if (status === 400 && GONE.test(words)) return refused('not-found', 'anew', sentence)
-  if (status === 400 && NOT_THERE.test(words)) return refused('not-found', 'never', sentence)
+  if (status === 400 && MESSAGE_NOT_EDITABLE.test(words)) return refused('not-found', 'anew', sentence)
+  if (status === 400 && CHAT_NOT_FOUND.test(words)) return refused('not-found', 'never', sentence)
   // The bot was removed from this chat or blocked in it. Other chats may still work.
   if (status === 403) return refused('rejected', 'never', sentence)
   if (status === 404)
     return refused('not-found', 'never', `${sentence}: there is no such bot, or no Bot API at its address`)
-  return refusedBy(answer, words)
+  return failureFromStatus(answer, words)
 }
 
-function bodyOf({ text }: HttpAnswer): Said | undefined {
+function bodyOf({ text }: HttpResponse): TelegramResponse | undefined {
   return parseJsonObject(text)
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import type { Message, MessageAlert } from '../../ports/notifier.ts'
-import { isAllInTitle, mark, oneLine } from '../wording.ts'
+import { isAllInTitle, oneLine, severityLabel } from '../wording.ts'
 
 const NASTY = [
   '<b>bold</b><script>alert(1)</script>',
@@ -105,7 +105,7 @@ export function missingIn(texts: readonly string[], message: Message): readonly 
   const all = texts.join('\n')
   let from = 0
   return message.alerts.flatMap(({ status, severity, summary }, index) => {
-    const words = oneLine(`${mark({ status, severity })} ${summary}`)
+    const words = oneLine(`${severityLabel({ status, severity })} ${summary}`)
     const at = all.indexOf(
       words
         .slice(0, 35)

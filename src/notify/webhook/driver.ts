@@ -1,10 +1,10 @@
 import { z } from 'zod'
-import { Disclosed, type Revealable } from '../../config/secret.ts'
+import { InMemorySecret, type Revealable } from '../../config/secret.ts'
 import { duration, secret } from '../../config/values.ts'
-import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../ports/notifier.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import { pinning } from '../../tls/pinning.ts'
-import { wrong, yesOrNo } from '../short-url.ts'
+import { invalidShortUrl, parseYesNo } from '../short-url.ts'
 
 const HEADER_NAME = /^[A-Za-z0-9!#$%&'*+.^_`|~-]{1,100}$/
 const HEADER_VALUE = /^[\t\x20-\x7e]*$/
@@ -90,7 +90,8 @@ export const webhookDriver = {
  */
 const OPTIONS = ['contenttype', 'disabletls', 'template', 'title', 'titlekey', 'messagekey', 'method']
 /** Matches the headers that a short URL may not set, because they belong to HTTP or to the watchdog. */
-const NOT_GIVEN = /^(?:content-length|host|connection|transfer-encoding|expect|upgrade|te|trailer|x-watchdog-.*)$/i
+const FORBIDDEN_URL_HEADERS =
+  /^(?:content-length|host|connection|transfer-encoding|expect|upgrade|te|trailer|x-watchdog-.*)$/i
 
 /**
  * The parameters of a short URL, grouped by purpose. `kept` holds those of the target URL in their original encoding.
@@ -108,30 +109,34 @@ type Query = {
  * which may be logged by other servers. Other parameters are kept. See pkg/services/specialized/generic in
  * nicholas-fedor/shoutrrr 0.9.1.
  */
-export function fromUrl(url: URL): FromUrl<WebhookSettings> {
+export function fromUrl(url: URL): ShortUrlResult<WebhookSettings> {
   const { protocol, host } = url
-  if (host === '') return wrong('the host is missing; expected generic://HOST/PATH')
-  const { kept, headers, extra, options } = sorted(url.search)
-  const disableTls = yesOrNo(options.get('disabletls') ?? 'no') === true
+  if (host === '') return invalidShortUrl('the host is missing; expected generic://HOST/PATH')
+  const { kept, headers, extra, options } = classifyQuery(url.search)
+  const disableTls = parseYesNo(options.get('disabletls') ?? 'no') === true
   const scheme = protocol === 'generic+http:' || (protocol === 'generic:' && disableTls) ? 'http' : 'https'
   const user = url.username === '' && url.password === '' ? '' : `${url.username}:${url.password}@`
   const address = `${scheme}://${user}${host}${url.pathname}${kept.length === 0 ? '' : `?${kept.join('&')}`}`
-  if (!URL.canParse(address)) return wrong('it is not a valid address; expected generic://HOST/PATH')
+  if (!URL.canParse(address)) return invalidShortUrl('it is not a valid address; expected generic://HOST/PATH')
   const method = METHODS.find((one) => one === (options.get('method') || 'POST').toUpperCase())
-  if (method === undefined) return wrong(`method must be one of ${METHODS.join(', ')}`)
-  if (!/^(?:json)?$/i.test(options.get('template') ?? '')) return wrong('the only supported template is json')
+  if (method === undefined) return invalidShortUrl(`method must be one of ${METHODS.join(', ')}`)
+  if (!/^(?:json)?$/i.test(options.get('template') ?? '')) return invalidShortUrl('the only supported template is json')
   const type = options.get('contenttype') || undefined
   const all = [...(type === undefined ? [] : [['content-type', type] as const]), ...headers]
   // The error quotes neither the name nor the value, because a missing `&` could put a secret in either.
-  if (all.some(([name, value]) => !HEADER_NAME.test(name) || NOT_GIVEN.test(name) || !HEADER_VALUE.test(value))) {
-    return wrong('a header (@NAME=VALUE) cannot be sent: it is reserved or contains invalid characters')
+  if (
+    all.some(
+      ([name, value]) => !HEADER_NAME.test(name) || FORBIDDEN_URL_HEADERS.test(name) || !HEADER_VALUE.test(value),
+    )
+  ) {
+    return invalidShortUrl('a header (@NAME=VALUE) cannot be sent: it is reserved or contains invalid characters')
   }
   const form = formOf(options, extra)
   return {
     ok: true,
     settings: {
-      url: new Disclosed(address),
-      headers: Object.fromEntries(all.map(([name, value]) => [name, new Disclosed(value)])),
+      url: new InMemorySecret(address),
+      headers: Object.fromEntries(all.map(([name, value]) => [name, new InMemorySecret(value)])),
       ...(method === 'POST' ? {} : { method }),
       form,
       timeout: 10_000,
@@ -139,7 +144,7 @@ export function fromUrl(url: URL): FromUrl<WebhookSettings> {
   }
 }
 
-function sorted(search: string): Query {
+function classifyQuery(search: string): Query {
   const kept: string[] = []
   const headers = new Map<string, string>()
   const extra = new Map<string, string>()
@@ -173,6 +178,6 @@ function formOf(options: Query['options'], extra: Query['extra']): BodyForm | un
     only,
     titleKey: titleKey ?? (only ? 'title' : undefined),
     messageKey: messageKey ?? (only ? 'message' : undefined),
-    extra: Object.fromEntries([...extra].map(([name, value]) => [name, new Disclosed(value)])),
+    extra: Object.fromEntries([...extra].map(([name, value]) => [name, new InMemorySecret(value)])),
   }
 }

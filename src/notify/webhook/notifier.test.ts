@@ -2,9 +2,9 @@ import { createHmac } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
-import { Disclosed, Secret } from '../../config/secret.ts'
+import { InMemorySecret, Secret } from '../../config/secret.ts'
 import { ChannelServer } from '../../lab/servers/channels/channel-server.ts'
-import { WebhookManners, type WebhookOptions } from '../../lab/servers/channels/webhook.ts'
+import { WebhookEmulator, type WebhookOptions } from '../../lab/servers/channels/webhook.ts'
 import type { Message, SendRequest } from '../../ports/notifier.ts'
 import { FAULTS, never, refusalOf } from '../testing/faults.ts'
 import { hostileMessage } from '../testing/hostile-message.ts'
@@ -18,7 +18,7 @@ afterEach(async () => {
 })
 
 async function lab(options: WebhookOptions = {}, own: (url: string) => Partial<WebhookSettings> = () => ({})) {
-  const manners = new WebhookManners(options)
+  const manners = new WebhookEmulator(options)
   const server = await ChannelServer.open(manners)
   open.push(server)
   const settings: WebhookSettings = { url: `${server.url}/hook`, headers: {}, timeout: 5_000, ...own(server.url) }
@@ -117,7 +117,7 @@ describe('a message', () => {
 
   it('arbitrary text arrives at the webhook unchanged', async () => {
     const { manners, server, send } = await lab({ maxBodyBytes: 4_000_000, signingSecret: 'k' }, () => ({
-      signingSecret: new Disclosed('k'),
+      signingSecret: new InMemorySecret('k'),
     }))
     await fc.assert(
       fc.asyncProperty(hostileMessage, fc.boolean(), async (message, plain) => {
@@ -137,7 +137,7 @@ describe('a message', () => {
 
 describe('authentication', () => {
   it('the signature covers the body that the receiver gets', async () => {
-    const { server, send } = await lab({}, () => ({ signingSecret: new Disclosed('s3cret') }))
+    const { server, send } = await lab({}, () => ({ signingSecret: new InMemorySecret('s3cret') }))
     const before = Math.floor(Date.now() / 1000)
     await send(rich(sampleMessage({ title: 'über 🔥' })))
     const [request] = server.requests
@@ -153,7 +153,7 @@ describe('authentication', () => {
     ['s3cret', 100_000, true],
   ])('a signature with %s and a clock offset of %i ms is accepted: %s', async (secret, offMs, ok) => {
     const { send } = await lab({ signingSecret: 's3cret', now: () => Date.now() + offMs }, () => ({
-      signingSecret: new Disclosed(secret),
+      signingSecret: new InMemorySecret(secret),
     }))
     const outcome = await send(rich())
     expect(outcome.ok).toBe(ok)
@@ -162,8 +162,8 @@ describe('authentication', () => {
 
   it('the configured token and headers are sent', async () => {
     const { server, send } = await lab({ token: 't0ken-one' }, () => ({
-      token: new Disclosed('t0ken-one'),
-      headers: { 'X-Tenant': 'home', 'X-Key': new Disclosed('s3cret-key') },
+      token: new InMemorySecret('t0ken-one'),
+      headers: { 'X-Tenant': 'home', 'X-Key': new InMemorySecret('s3cret-key') },
     }))
     expect(await send(rich())).toEqual({ ok: true })
     expect(server.requests[0]?.headers).toMatchObject({
@@ -176,7 +176,7 @@ describe('authentication', () => {
 
   it('credentials in the URL are sent as basic authentication', async () => {
     const { server, send } = await lab({}, (url) => ({
-      url: new Disclosed(`${url.replace('//', '//ada:l0vel%40ce@')}/hook`),
+      url: new InMemorySecret(`${url.replace('//', '//ada:l0vel%40ce@')}/hook`),
     }))
     expect(await send(rich())).toEqual({ ok: true })
     expect(server.requests[0]?.headers.authorization).toBe(`Basic ${Buffer.from('ada:l0vel@ce').toString('base64')}`)
@@ -189,7 +189,7 @@ describe('receiver failures', () => {
     'the webhook fault $mode is classified',
     async ({ mode, code, advice, mayHaveArrived }) => {
       const { server, send } = await lab({}, (url) => ({
-        url: new Disclosed(`${url}/hook?key=s3cret-key`),
+        url: new InMemorySecret(`${url}/hook?key=s3cret-key`),
         timeout: mode === 'hang' ? 200 : 20_000,
       }))
       server.mode = mode
@@ -208,11 +208,11 @@ describe('receiver failures', () => {
   })
 
   it('secrets that the receiver echoes are redacted', async () => {
-    const wrongToken = await lab({ token: 'other' }, () => ({ token: new Disclosed('t0ken-one') }))
+    const wrongToken = await lab({ token: 'other' }, () => ({ token: new InMemorySecret('t0ken-one') }))
     expect(await wrongToken.send(rich())).toMatchObject({
       sentence: 'the server returned HTTP 401: wrong token: Bearer ***',
     })
-    const wrongPath = await lab({}, (url) => ({ url: new Disclosed(`${url}/hooks/s3cret%20key?a=b`) }))
+    const wrongPath = await lab({}, (url) => ({ url: new InMemorySecret(`${url}/hooks/s3cret%20key?a=b`) }))
     expect(await wrongPath.send(rich())).toMatchObject({
       code: 'not-found',
       sentence: 'the server returned HTTP 404: Cannot POST /hooks/***',
@@ -236,7 +236,7 @@ describe('receiver failures', () => {
   })
 
   it('nothing is sent if a secret is not a valid header value', async () => {
-    const { send, server } = await lab({}, () => ({ token: new Disclosed('s3cret\r\nX-Evil: 1') }))
+    const { send, server } = await lab({}, () => ({ token: new InMemorySecret('s3cret\r\nX-Evil: 1') }))
     const outcome = refusalOf(await send(rich()))
     expect(outcome).toMatchObject({ code: 'unreachable', mayHaveArrived: false })
     expect(JSON.stringify(outcome)).not.toContain('s3cret')

@@ -1,15 +1,15 @@
 import { createHmac } from 'node:crypto'
 import type { Revealable } from '../../config/secret.ts'
-import { type HttpAnswer, httpCall } from '../../http-client/call.ts'
+import { type HttpResponse, httpCall } from '../../http-client/call.ts'
 import type { Message, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { decoded } from '../addresses.ts'
-import { fewWords, finalIfPlain, refusedBy, unanswered, withSecrets } from '../outcome.ts'
+import { tryDecode } from '../addresses.ts'
+import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, withSecrets } from '../outcome.ts'
 import { payloadText } from '../payload.ts'
-import { cut, plainText, titleLine } from '../wording.ts'
+import { plainText, titleLine, truncate } from '../wording.ts'
 import type { BodyForm, WebhookSettings } from './driver.ts'
 
 /** Shorter URL segments are ordinary words such as `hooks`, and are not redacted. */
-const MIN_OF_A_SECRET = 6
+const MIN_SECRET_LENGTH = 6
 
 /**
  * Posts each message as JSON. Any 2xx status is a success, and redirects are never followed. `X-Watchdog-Delivery`
@@ -34,12 +34,12 @@ export class WebhookNotifier implements Notifier {
         if (typeof value === 'string') return value
         const secret = value.reveal()
         // A response may echo only the token from a value such as `Bearer T0KEN`.
-        secrets.push(secret, ...secret.split(' ').filter((part) => part.length >= MIN_OF_A_SECRET))
+        secrets.push(secret, ...secret.split(' ').filter((part) => part.length >= MIN_SECRET_LENGTH))
         return secret
       }
       const url = revealed(this.#settings.url)
-      secrets.push(...partsOf(url))
-      const body = form === undefined ? payloadText(message, plain) : bodyIn(form, message, plain, revealed)
+      secrets.push(...secretUrlParts(url))
+      const body = form === undefined ? payloadText(message, plain) : customBody(form, message, plain, revealed)
       const headers = { ...this.#headers(revealed, body), 'x-watchdog-delivery': message.key }
       const answer = await httpCall({
         url,
@@ -50,9 +50,9 @@ export class WebhookNotifier implements Notifier {
         signal,
         tls,
       })
-      if (!answer.ok) return unanswered(answer)
+      if (!answer.ok) return noResponse(answer)
       if (answer.status >= 200 && answer.status < 300) return { ok: true }
-      return finalIfPlain(refusedBy(answer, wordsOf(answer, secrets)), plain)
+      return finalIfPlain(failureFromStatus(answer, errorTextOf(answer, secrets)), plain)
     })
   }
 
@@ -78,20 +78,20 @@ export class WebhookNotifier implements Notifier {
 /**
  * Returns the parts of a URL that may be secret and could be echoed in an error page, as in `Cannot POST /hooks/T0KEN`.
  */
-function partsOf(address: string): string[] {
+function secretUrlParts(address: string): string[] {
   if (!URL.canParse(address)) return []
   const { username, password, pathname, search } = new URL(address)
   const values = [...new URLSearchParams(search).values()]
   const raw = [username, password, search.slice(1), ...search.slice(1).split(/[&=]/), ...pathname.split('/'), ...values]
   return raw
-    .flatMap((part) => [part, decoded(part) ?? part])
-    .filter((part, index) => (index < 4 ? part !== '' : part.length >= MIN_OF_A_SECRET))
+    .flatMap((part) => [part, tryDecode(part) ?? part])
+    .filter((part, index) => (index < 4 ? part !== '' : part.length >= MIN_SECRET_LENGTH))
 }
 
 /** Returns an excerpt of the response body, or an empty string for an HTML page, which would be unreadable. */
-function wordsOf({ text, headers }: HttpAnswer, secrets: readonly string[]): string {
+function errorTextOf({ text, headers }: HttpResponse, secrets: readonly string[]): string {
   const type = String(headers['content-type'] ?? '')
-  return /html/i.test(type) || text.trimStart().startsWith('<') ? '' : fewWords(text, secrets)
+  return /html/i.test(type) || text.trimStart().startsWith('<') ? '' : redactedExcerpt(text, secrets)
 }
 
 const SHORT_TEXT = 2000
@@ -100,7 +100,7 @@ const SHORT_TEXT = 2000
  * Builds the body that a short URL specifies: the standard payload with extra fields, or only the fields that shoutrrr
  * would send. The message text repeats the title, because such a receiver may display nothing else.
  */
-function bodyIn(
+function customBody(
   { only, titleKey, messageKey, extra }: BodyForm,
   message: Message,
   plain: boolean,
@@ -110,7 +110,7 @@ function bodyIn(
   const text = `${title}\n${plainText(message)}`.toWellFormed()
   const fields = [
     ...(titleKey === undefined ? [] : [[titleKey, title]]),
-    ...(messageKey === undefined ? [] : [[messageKey, plain ? cut(text, SHORT_TEXT) : text]]),
+    ...(messageKey === undefined ? [] : [[messageKey, plain ? truncate(text, SHORT_TEXT) : text]]),
     ...Object.entries(extra).map(([name, value]) => [name, revealed(value)]),
   ]
   const payload = only ? {} : (JSON.parse(payloadText(message, plain)) as object)

@@ -2,7 +2,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Outcome } from '../../ports/power-device.ts'
+import type { DeviceOutcome } from '../../ports/power-device.ts'
 import { commandDriver, schema } from './driver.ts'
 
 const never = new AbortController().signal
@@ -35,7 +35,7 @@ function device(settings: Record<string, unknown> = {}) {
   return commandDriver.create('shed', parsed)
 }
 
-function errorOf(outcome: Outcome<unknown>) {
+function errorOf(outcome: DeviceOutcome<unknown>) {
   if (outcome.ok) throw new Error(`success was not expected: ${JSON.stringify(outcome.value)}`)
   expect(outcome.error.sentence).not.toContain('hunter2')
   return outcome.error

@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import {
   type DeviceError,
   type DeviceIdentity,
+  type DeviceOutcome,
   deviceFailure,
-  type Outcome,
   type OutletReading,
   type PowerDevice,
 } from '../../ports/power-device.ts'
@@ -30,7 +30,7 @@ export class CommandDevice implements PowerDevice {
   /**
    * Identifies the device by the output of `identify`, else by the configured ID, else by a hash of the status command.
    */
-  async identify(signal: AbortSignal): Promise<Outcome<DeviceIdentity>> {
+  async identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
     const { command, id } = this.#settings
     const status = Array.isArray(command) ? command : command.status
     this.#identity ??= id ?? commandIdentity(status)
@@ -51,7 +51,7 @@ export class CommandDevice implements PowerDevice {
     return { ok: true, value: { deviceId, model: 'command', outlets: outlets.value } }
   }
 
-  async readAll(signal: AbortSignal): Promise<Outcome<readonly OutletReading[]>> {
+  async readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
     const readings: OutletReading[] = []
     for (const outlet of this.#settings.outletNames ?? ['']) {
       const reading = await this.read(outlet, signal)
@@ -61,7 +61,7 @@ export class CommandDevice implements PowerDevice {
     return { ok: true, value: readings }
   }
 
-  async read(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
+  async read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
     const unknown = this.#unknownOutlet(outlet)
     if (unknown) return deviceFailure(unknown)
     const run = await runCommand(this.name, this.#settings, 'status', outlet, signal)
@@ -70,19 +70,23 @@ export class CommandDevice implements PowerDevice {
     return reading ? { ok: true, value: reading } : malformed('the status command printed neither on nor off')
   }
 
-  turnOff(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
-    return this.#turn('off', outlet, signal)
+  turnOff(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
+    return this.#switchAndVerify('off', outlet, signal)
   }
 
-  turnOn(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
-    return this.#turn('on', outlet, signal)
+  turnOn(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
+    return this.#switchAndVerify('on', outlet, signal)
   }
 
   close(): Promise<void> {
     return Promise.resolve()
   }
 
-  async #turn(wanted: 'on' | 'off', outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
+  async #switchAndVerify(
+    wanted: 'on' | 'off',
+    outlet: string,
+    signal: AbortSignal,
+  ): Promise<DeviceOutcome<OutletReading>> {
     const unknown = this.#unknownOutlet(outlet)
     if (unknown) return deviceFailure(unknown)
     const run = await runCommand(this.name, this.#settings, wanted, outlet, signal)
@@ -92,7 +96,8 @@ export class CommandDevice implements PowerDevice {
       const reading = await this.read(outlet, signal)
       if (!reading.ok) return deviceFailure({ ...reading.error, mayHaveLanded: true })
       if (reading.value.state === wanted) return reading
-      if (performance.now() + VERIFY_PAUSE_MS > endMs) return deviceFailure(unchanged(wanted, reading.value.state))
+      if (performance.now() + VERIFY_PAUSE_MS > endMs)
+        return deviceFailure(stateUnchangedError(wanted, reading.value.state))
       // If the signal aborts during the pause, the next run does not start and reports the abort.
       await sleep(VERIFY_PAUSE_MS, undefined, { signal }).catch(() => {})
     }
@@ -110,12 +115,12 @@ export class CommandDevice implements PowerDevice {
   }
 }
 
-function unchanged(wanted: 'on' | 'off', state: OutletReading['state']): DeviceError {
+function stateUnchangedError(wanted: 'on' | 'off', state: OutletReading['state']): DeviceError {
   const sentence = `the ${wanted} command reported success, but the status is still ${state}`
   return { code: 'refused', sentence, mayHaveLanded: true }
 }
 
-function malformed(sentence: string): Outcome<never> {
+function malformed(sentence: string): DeviceOutcome<never> {
   return deviceFailure({ code: 'malformed-answer', sentence, mayHaveLanded: false })
 }
 

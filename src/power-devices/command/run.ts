@@ -1,8 +1,8 @@
 import { Secret, SecretMissing } from '../../config/secret.ts'
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import type { DeviceError, DeviceErrorCode } from '../../ports/power-device.ts'
-import { secretWords } from '../../process/configured-words.ts'
-import { lastWords } from '../../process/last-words.ts'
+import { secretArguments } from '../../process/configured-words.ts'
+import { lastOutputLine } from '../../process/last-words.ts'
 import { type ChildOutcome, runChild } from '../../process/run-child.ts'
 import type { CommandSettings } from './driver.ts'
 
@@ -50,7 +50,10 @@ export async function runCommand(
     signal,
     env: { ...env, WATCHDOG_ACTION: action, WATCHDOG_OUTLET: outlet, WATCHDOG_DEVICE: device },
   })
-  return judge(outcome, action, [...secrets, ...secretWords(configuredFor(settings.command, action).slice(1))])
+  return classifyRun(outcome, action, [
+    ...secrets,
+    ...secretArguments(configuredFor(settings.command, action).slice(1)),
+  ])
 }
 
 function argvOf(command: CommandSettings['command'], action: CommandAction, outlet: string): readonly string[] {
@@ -62,18 +65,18 @@ function argvOf(command: CommandSettings['command'], action: CommandAction, outl
 const configuredFor = (command: CommandSettings['command'], action: CommandAction): readonly string[] =>
   Array.isArray(command) ? command : (command[action] ?? [])
 
-function judge(outcome: ChildOutcome, action: CommandAction, secrets: readonly string[]): CommandRun {
+function classifyRun(outcome: ChildOutcome, action: CommandAction, secrets: readonly string[]): CommandRun {
   const { end } = outcome
   const started = end.kind !== 'not-started'
   const mayHaveLanded = started && (action === 'off' || action === 'on')
   const error = (code: DeviceErrorCode, sentence: string): CommandRun => {
-    const words = lastWords(outcome, secrets)
+    const words = lastOutputLine(outcome, secrets)
     return { error: { code, sentence: words === '' ? sentence : `${sentence}: ${words}`, mayHaveLanded } }
   }
   if (outcome.aborted) return error('aborted', `the ${action} command was stopped before it finished`)
   if (!started) return error('agent-failed', end.sentence)
   if (outcome.timedOut) {
-    return error('timeout', `the ${action} command timed out after ${spell(outcome.durationMs)}`)
+    return error('timeout', `the ${action} command timed out after ${durationText(outcome.durationMs)}`)
   }
   if (end.kind !== 'exited') {
     return error(

@@ -2,7 +2,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Outcome } from '../../ports/power-device.ts'
+import type { DeviceOutcome } from '../../ports/power-device.ts'
 import { fenceDriver, schema } from './driver.ts'
 
 const SECRET = `hunter2 'of' \\ "the" day`
@@ -45,7 +45,7 @@ function device(options: Record<string, unknown> = {}, more: Record<string, unkn
   return fenceDriver.create('bmc', settings)
 }
 
-function errorOf(outcome: Outcome<unknown>) {
+function errorOf(outcome: DeviceOutcome<unknown>) {
   if (outcome.ok) throw new Error(`success was not expected: ${JSON.stringify(outcome.value)}`)
   expect(outcome.error.sentence).not.toContain('hunter2')
   return outcome.error

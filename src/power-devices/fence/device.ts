@@ -3,8 +3,8 @@ import {
   type DeviceError,
   type DeviceErrorCode,
   type DeviceIdentity,
+  type DeviceOutcome,
   deviceFailure,
-  type Outcome,
   type OutletReading,
   type PowerDevice,
 } from '../../ports/power-device.ts'
@@ -22,7 +22,7 @@ const IDENTIFY_STATES_WITHIN_MS = 8000
 const SAME_CHECK_WITHIN_MS = 1000
 
 /** These failures affect the whole device, so the remaining outlets are not queried. */
-const OF_WHOLE_DEVICE: readonly DeviceErrorCode[] = ['unreachable', 'timeout', 'credentials-refused', 'aborted']
+const DEVICE_WIDE_ERRORS: readonly DeviceErrorCode[] = ['unreachable', 'timeout', 'credentials-refused', 'aborted']
 
 /** The agent options that select the device and the outlet. */
 const ADDRESS_OPTIONS = ['ip', 'ipaddr', 'address', 'hostname', 'devices', 'device', 'ipport', 'port', 'plug'] as const
@@ -36,7 +36,7 @@ export class FenceDevice implements PowerDevice {
   readonly driver = 'fence'
   readonly #settings: FenceSettings
   /** The most recent outlet list from an agent that lists no states. It is empty for other agents. */
-  #stateless: readonly OutletReading[] = []
+  #outletsWithoutState: readonly OutletReading[] = []
   /** The states that `identify` has just read. Any further run of the agent discards them. */
   #identified: { readonly outlets: readonly OutletReading[]; readonly atMs: number } | undefined
 
@@ -49,7 +49,7 @@ export class FenceDevice implements PowerDevice {
    * Identifies the device by its agent and address, because agents report no device ID. A changed address is therefore
    * detected, but a different device at the same address is not.
    */
-  async identify(signal: AbortSignal): Promise<Outcome<DeviceIdentity>> {
+  async identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
     const { agent, options } = this.#settings
     const address = ADDRESS_OPTIONS.flatMap((key) => {
       const value = options[key]
@@ -69,13 +69,13 @@ export class FenceDevice implements PowerDevice {
     return { ok: true, value: { deviceId, model, transport: 'fence agent', outlets: found.ok ? found.value : [] } }
   }
 
-  readAll(signal: AbortSignal): Promise<Outcome<readonly OutletReading[]>> {
+  readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
     const identified = this.#identified
     const { timeout } = this.#settings
     this.#identified = undefined
     const isSameCheck = identified !== undefined && performance.now() - identified.atMs < SAME_CHECK_WITHIN_MS
-    return isSameCheck && this.#stateless.length > 0
-      ? this.#askEach(identified.outlets, timeout, signal)
+    return isSameCheck && this.#outletsWithoutState.length > 0
+      ? this.#readEachOutlet(identified.outlets, timeout, signal)
       : this.#readOutlets(timeout, signal)
   }
 
@@ -83,8 +83,8 @@ export class FenceDevice implements PowerDevice {
    * Reads all outlets with `list-status` or `list`. A single-outlet device such as a BMC is read with `status`, and its
    * outlet name is empty.
    */
-  async #readOutlets(statesWithinMs: number, signal: AbortSignal): Promise<Outcome<readonly OutletReading[]>> {
-    this.#stateless = []
+  async #readOutlets(statesWithinMs: number, signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
+    this.#outletsWithoutState = []
     for (const action of ['list-status', 'list'] as const) {
       const run = await this.#run(action, '', signal)
       if ('error' in run) return deviceFailure(run.error)
@@ -97,8 +97,8 @@ export class FenceDevice implements PowerDevice {
       const outlets = outletsOf(run.outcome.stdout)
       if (outlets.length === 0) break
       if (outlets.some(({ state }) => state !== 'unknown')) return { ok: true, value: outlets }
-      this.#stateless = outlets
-      return this.#askEach([], statesWithinMs, signal)
+      this.#outletsWithoutState = outlets
+      return this.#readEachOutlet([], statesWithinMs, signal)
     }
     const single = await this.read('', signal)
     return single.ok ? { ok: true, value: [single.value] } : single
@@ -109,43 +109,43 @@ export class FenceDevice implements PowerDevice {
    * UNKNOWN. It queries one at a time, since some devices allow only one session. Outlets that are not reached within
    * `withinMs` are omitted, and the caller reads the one that it needs.
    */
-  async #askEach(
+  async #readEachOutlet(
     known: readonly OutletReading[],
     withinMs: number,
     signal: AbortSignal,
-  ): Promise<Outcome<readonly OutletReading[]>> {
+  ): Promise<DeviceOutcome<readonly OutletReading[]>> {
     const endMs = performance.now() + withinMs
     const readings = [...known]
-    for (const listed of this.#stateless.slice(known.length)) {
+    for (const listed of this.#outletsWithoutState.slice(known.length)) {
       if (performance.now() >= endMs) break
       const read = await this.read(listed.outlet, signal)
-      if (!read.ok && OF_WHOLE_DEVICE.includes(read.error.code)) return read
+      if (!read.ok && DEVICE_WIDE_ERRORS.includes(read.error.code)) return read
       readings.push(read.ok ? read.value : listed)
     }
     return { ok: true, value: readings }
   }
 
-  async read(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
+  async read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
     const run = await this.#run('status', outlet, signal)
     if ('error' in run) return deviceFailure(run.error)
     const state = stateOf(run.outcome)
-    if (state === 'off' && isMissingNumber(outlet, this.#stateless)) {
+    if (state === 'off' && isMissingNumber(outlet, this.#outletsWithoutState)) {
       const sentence = `${basename(run.agent)} does not list an outlet ${outlet}: check the outlet's number`
       return deviceFailure({ code: 'no-such-outlet', sentence, mayHaveLanded: false })
     }
-    const listed = this.#stateless.find((each) => each.outlet === outlet)
+    const listed = this.#outletsWithoutState.find((each) => each.outlet === outlet)
     if (state !== undefined) return { ok: true, value: { ...listed, outlet, state } }
     if (!succeeded(run)) return deviceFailure(agentError(run))
     const sentence = `${basename(run.agent)} (status) contradicts itself: exit code 0 means ON, its output says OFF`
     return deviceFailure({ code: 'malformed-answer', sentence, mayHaveLanded: false })
   }
 
-  turnOff(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
-    return this.#turn('off', outlet, signal)
+  turnOff(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
+    return this.#switchAndVerify('off', outlet, signal)
   }
 
-  turnOn(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
-    return this.#turn('on', outlet, signal)
+  turnOn(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
+    return this.#switchAndVerify('on', outlet, signal)
   }
 
   close(): Promise<void> {
@@ -153,13 +153,17 @@ export class FenceDevice implements PowerDevice {
   }
 
   /** Runs the agent's `on` or `off` action without verification. The caller must read the state back. */
-  async send(wanted: 'on' | 'off', outlet: string, signal: AbortSignal): Promise<Outcome<void>> {
+  async send(wanted: 'on' | 'off', outlet: string, signal: AbortSignal): Promise<DeviceOutcome<void>> {
     const run = await this.#run(wanted, outlet, signal)
     if ('error' in run) return deviceFailure(run.error)
     return succeeded(run) ? { ok: true, value: undefined } : deviceFailure(agentError(run))
   }
 
-  async #turn(wanted: 'on' | 'off', outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
+  async #switchAndVerify(
+    wanted: 'on' | 'off',
+    outlet: string,
+    signal: AbortSignal,
+  ): Promise<DeviceOutcome<OutletReading>> {
     const sent = await this.send(wanted, outlet, signal)
     if (!sent.ok) return sent
     const reading = await this.read(outlet, signal)

@@ -1,5 +1,5 @@
 import { Secret, SecretMissing } from '../../config/secret.ts'
-import { secretWords } from '../../process/configured-words.ts'
+import { secretArguments } from '../../process/configured-words.ts'
 import type { FenceSettings } from './driver.ts'
 
 export type AgentAction = 'on' | 'off' | 'status' | 'monitor' | 'list' | 'list-status'
@@ -26,7 +26,7 @@ export function agentInput(
     const value = reveal(option)
     if (typeof value !== 'string') return { problem: `the option ${key}: ${value.problem}` }
     if ((option instanceof Secret || SECRET_OPTION.test(key)) && value !== '') secrets.push(value)
-    else secrets.push(...secretWords([value].filter((word) => /[@?]/.test(word))))
+    else secrets.push(...secretArguments([value].filter((word) => /[@?]/.test(word))))
     if (/[\r\n\0]/.test(value)) return { problem: `the option ${key} must be one line of text` }
     lines.push(`${key}=${quoted(value)}`)
   }

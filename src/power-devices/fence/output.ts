@@ -1,7 +1,7 @@
 import { basename } from 'node:path'
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import type { DeviceError, DeviceErrorCode, OutletReading } from '../../ports/power-device.ts'
-import { lastWords } from '../../process/last-words.ts'
+import { lastOutputLine } from '../../process/last-words.ts'
 import type { ChildOutcome } from '../../process/run-child.ts'
 
 const MAX_OUTLETS = 1024
@@ -102,7 +102,7 @@ const BY_MESSAGE: readonly { readonly says: RegExp; readonly code: DeviceErrorCo
 ]
 
 /** Matches option errors, which an agent reports before it contacts the device. */
-const BEFORE_CONTACT =
+const OPTION_ERROR =
   /^usage:|Unrecognised action|You have to (?:enter|set|use)|value you have entered|not found or not accessible/im
 
 /** Converts a failed agent run to a device error. */
@@ -113,13 +113,13 @@ export function agentError(run: AgentRun): DeviceError {
     const code = end.code === 'ABORTED' ? 'aborted' : 'agent-failed'
     return { code, sentence: missingSentence(run.agent, end), mayHaveLanded: false }
   }
-  const words = agentWords(run.outcome, run.secrets)
+  const words = agentErrorLine(run.outcome, run.secrets)
   const error = (code: DeviceErrorCode, sentence: string, mayHaveLanded = run.switches): DeviceError => {
     return { code, sentence: words === '' ? sentence : `${sentence}: ${words}`, mayHaveLanded }
   }
   if (run.outcome.aborted) return error('aborted', `${what} was stopped before it finished`)
   if (run.outcome.timedOut) {
-    return error('timeout', `${what} timed out after ${spell(run.outcome.durationMs)}`)
+    return error('timeout', `${what} timed out after ${durationText(run.outcome.durationMs)}`)
   }
   if (end.kind !== 'exited') {
     return error('agent-failed', `${what} was killed${end.kind === 'signalled' ? ` by ${end.signal}` : ''}`)
@@ -128,7 +128,7 @@ export function agentError(run: AgentRun): DeviceError {
   const known = BY_MESSAGE.find(({ says }) => says.test(output))
   const code = BY_EXIT_CODE[end.exitCode] ?? known?.code ?? 'agent-failed'
   const hint = known?.hint === undefined ? '' : ` (${known.hint})`
-  const mayHaveLanded = run.switches && !BEFORE_CONTACT.test(output)
+  const mayHaveLanded = run.switches && !OPTION_ERROR.test(output)
   return error(code, `${what} failed with exit code ${end.exitCode}${hint}`, mayHaveLanded)
 }
 
@@ -146,8 +146,8 @@ const NOISE = /DeprecationWarning|SyntaxWarning|^\s*from \w+ import |Please use 
 const PREFIX = /^(?:\d{4}-\d\d-\d\d \d\d:\d\d:\d\d[,.]\d+ )?(?:(?:ERROR|WARNING|CRITICAL|INFO):\s*)?(?:root:)?\s*/
 
 /** Returns the agent's last error line, or else its last line of output, with secrets redacted. */
-function agentWords(outcome: ChildOutcome, secrets: readonly string[]): string {
-  return lastWords(outcome, secrets, (lines) => {
+function agentErrorLine(outcome: ChildOutcome, secrets: readonly string[]): string {
+  return lastOutputLine(outcome, secrets, (lines) => {
     const relevant = lines.filter((line) => !NOISE.test(line))
     const line = relevant.findLast((text) => /ERROR|Error:/.test(text)) ?? relevant.at(-1)
     return line && withoutOptionValue(line).replace(PREFIX, '')

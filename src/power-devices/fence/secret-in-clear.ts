@@ -1,30 +1,33 @@
 import { secretsOf } from '../../config/secret.ts'
-import type { SecretInClear } from '../../ports/power-device.ts'
+import type { UnencryptedSecret } from '../../ports/power-device.ts'
 
 type Options = Readonly<Record<string, unknown>>
 
 /**
  * The fence agents, grouped by their default protocol (agents/ and lib/fencing.py.py in ClusterLabs/fence-agents 4.17).
  */
-const TELNET = words('apc bladecenter brocade drac5 hds_cb hpblade ilo_mp raritan_px3 rsa rsb wti')
-const TELNET_ONLY = words('cdu drac netio raritan sanbox2')
-const HTTP = words('cisco_ucs nutanix_ahv ovm rhevm shelly_gen2 skalar vmware_rest vmware_soap vmware_vcloud')
-const SNMP = words('apc_snmp cisco_mds eaton_snmp emerson ibmblade ifmib intelmodular lindypdu')
-const IPMI = words('ipmilan idrac imm')
+const TELNET = agentNames('apc bladecenter brocade drac5 hds_cb hpblade ilo_mp raritan_px3 rsa rsb wti')
+const TELNET_ONLY = agentNames('cdu drac netio raritan sanbox2')
+const HTTP = agentNames('cisco_ucs nutanix_ahv ovm rhevm shelly_gen2 skalar vmware_rest vmware_soap vmware_vcloud')
+const SNMP = agentNames('apc_snmp cisco_mds eaton_snmp emerson ibmblade ifmib intelmodular lindypdu')
+const IPMI = agentNames('ipmilan idrac imm')
 
-function words(text: string): ReadonlySet<string> {
+function agentNames(text: string): ReadonlySet<string> {
   return new Set(text.split(' ').map((word) => `fence_${word}`))
 }
 
-export function secretInClear({ agent, options }: { agent: string; options: Options }): SecretInClear | undefined {
+export function secretInClear({ agent, options }: { agent: string; options: Options }): UnencryptedSecret | undefined {
   const to = options.ip ?? options.ipaddr
   if (typeof to !== 'string' || [...secretsOf(options)].length === 0) return undefined
-  const way = fencePlain(agent, options)
+  const way = unencryptedTransport(agent, options)
   return way && { to, ...way }
 }
 
 /** Returns how the agent sends its secret unencrypted and how to fix that, or undefined if the secret is protected. */
-function fencePlain(agent: string, options: Options): { readonly how: string; readonly remedy: string } | undefined {
+function unencryptedTransport(
+  agent: string,
+  options: Options,
+): { readonly how: string; readonly remedy: string } | undefined {
   const name = agent.slice(agent.lastIndexOf('/') + 1).replace(/\.py$/, '')
   const given = new Map(Object.entries(options).map(([key, value]) => [key.replaceAll('-', '_'), String(value)]))
   const isOn = (...keys: string[]) => keys.some((key) => /^(?:1|true|yes|on)$/i.test(given.get(key) ?? ''))

@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import type { HttpAnswer } from '../../http-client/call.ts'
-import type { Outcome } from '../../ports/power-device.ts'
+import type { HttpResponse } from '../../http-client/call.ts'
+import type { DeviceOutcome } from '../../ports/power-device.ts'
 import { httpRequest } from '../http-request.ts'
-import type { Call } from '../verified-device.ts'
+import type { DeviceCall } from '../verified-device.ts'
 import type { HomeAssistantSettings } from './driver.ts'
 
 // The settings for Home Assistant's REST API (homeassistant/components/api/__init__.py in home-assistant/core,
@@ -25,9 +25,9 @@ export type EntityState = z.output<typeof entityState>
 export function request(
   { url, token, tls, timeout: timeoutMs }: Hub,
   path: string,
-  call: Call,
+  call: DeviceCall,
   { body, maxAnswerBytes }: { readonly body?: object; readonly maxAnswerBytes?: number } = {},
-): Promise<Outcome<HttpAnswer>> {
+): Promise<DeviceOutcome<HttpResponse>> {
   const headers = { authorization: `Bearer ${token.reveal()}`, 'content-type': 'application/json' }
   const address = `${url.replace(/\/$/, '')}/api/${path}`
   return httpRequest(

@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import type { DeviceIdentity, Outcome, PowerDevice } from '../../ports/power-device.ts'
+import type { DeviceIdentity, DeviceOutcome, PowerDevice } from '../../ports/power-device.ts'
 import { jsonOf } from '../http-request.ts'
 import {
-  type Call,
+  type DeviceCall,
   type DeviceProtocol,
   DONE,
   deviceText,
@@ -44,14 +44,14 @@ class HomeAssistantProtocol implements DeviceProtocol {
   /**
    * Whether this process has seen any value change. Until then, an OFF from an earlier process may still be unreported.
    */
-  #hasHeard = false
-  #doubt: { readonly shown: EntityState; reports: number } | undefined
+  #hasSeenChange = false
+  #unconfirmed: { readonly shown: EntityState; reports: number } | undefined
 
   constructor(settings: HomeAssistantSettings) {
     this.#settings = settings
   }
 
-  async look(call: Call): Promise<Outcome<DeviceIdentity>> {
+  async look(call: DeviceCall): Promise<DeviceOutcome<DeviceIdentity>> {
     const { entity, powerSensor } = this.#settings
     const updated = await this.#service('homeassistant/update_entity', call)
     const shown = updated.ok ? await this.#state(entity, call) : updated
@@ -67,21 +67,22 @@ class HomeAssistantProtocol implements DeviceProtocol {
     const sensor = measured?.ok ? measured.value : undefined
     this.#observe(shown.value, wattsOf(sensor))
     const reading =
-      this.#doubt === undefined
+      this.#unconfirmed === undefined
         ? { state: switchStateOf(shown.value), watts: wattsOf(sensor) }
         : { state: 'unknown' as const }
     const outlets = [{ outlet: '', alias: deviceText(shown.value.attributes.friendly_name), ...reading }]
     return { ok: true, value: { deviceId: deviceId.value, model: entity, transport: 'REST API', outlets } }
   }
 
-  async switch({ state }: SwitchCommand, call: Call): Promise<Outcome<void>> {
+  async switch({ state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
     // The service must be in the entity's domain, because it ignores other entities and still reports success.
     const [domain] = this.#settings.entity.split('.')
     const sent = await this.#service(`${domain}/turn_${state}`, call)
     if (this.#last !== undefined && (sent.ok || sent.error.mayHaveLanded)) {
       const doubt = { shown: this.#last, reports: 0 }
-      if (this.#last.state !== state) this.#doubt = doubt
-      else if (state === 'on' && !this.#hasHeard && (this.#watts ?? 0) >= MIN_RUNNING_WATTS) this.#doubt ??= doubt
+      if (this.#last.state !== state) this.#unconfirmed = doubt
+      else if (state === 'on' && !this.#hasSeenChange && (this.#watts ?? 0) >= MIN_RUNNING_WATTS)
+        this.#unconfirmed ??= doubt
     }
     return sent.ok ? DONE : sent
   }
@@ -96,21 +97,21 @@ class HomeAssistantProtocol implements DeviceProtocol {
     const isNewValue = watts !== undefined && this.#watts !== undefined && watts !== this.#watts
     this.#last = shown
     this.#watts = watts ?? this.#watts
-    this.#hasHeard ||= hasSwitched || isNewValue
-    const doubt = this.#doubt
+    this.#hasSeenChange ||= hasSwitched || isNewValue
+    const doubt = this.#unconfirmed
     if (doubt === undefined) return
     if (isNewValue && shown.state === (watts >= MIN_LOAD_WATTS ? 'on' : 'off')) doubt.reports += 1
     // Without a sensor, reloading the integration is the only way for an operator to confirm the state.
     const isReloaded = this.#watts === undefined && shown.last_changed !== doubt.shown.last_changed
-    if (hasSwitched || isReloaded || doubt.reports >= REPORTS_THAT_CONFIRM) this.#doubt = undefined
+    if (hasSwitched || isReloaded || doubt.reports >= REPORTS_THAT_CONFIRM) this.#unconfirmed = undefined
   }
 
-  async #service(name: string, call: Call): Promise<Outcome<unknown>> {
+  async #service(name: string, call: DeviceCall): Promise<DeviceOutcome<unknown>> {
     const body = { entity_id: this.#settings.entity }
     return jsonOf(await request(this.#settings, `services/${name}`, call, { body }), changedStates, call, TOKEN_REFUSED)
   }
 
-  async #state(entity: string, call: Call): Promise<Outcome<EntityState>> {
+  async #state(entity: string, call: DeviceCall): Promise<DeviceOutcome<EntityState>> {
     const answer = await request(this.#settings, `states/${entity}`, call)
     if (answer.ok && answer.value.status === 404) return failed('no-such-outlet', `it has no entity ${entity}`)
     return jsonOf(answer, entityState, call, TOKEN_REFUSED)
@@ -120,7 +121,7 @@ class HomeAssistantProtocol implements DeviceProtocol {
    * Returns the ID of the entity's device, or the entity ID if it has none. Only a template can read the device
    * registry.
    */
-  async #deviceId(call: Call): Promise<Outcome<string>> {
+  async #deviceId(call: DeviceCall): Promise<DeviceOutcome<string>> {
     const { entity, pinDevice } = this.#settings
     if (!pinDevice) return { ok: true, value: entity }
     const body = { template: `{{ device_id('${entity}') | to_json }}` }

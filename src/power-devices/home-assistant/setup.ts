@@ -5,7 +5,7 @@ import { searchMdns } from '../mdns.ts'
 import { deviceText } from '../verified-device.ts'
 import { type EntityState, entityState, type Hub, request, switchStateOf, TOKEN_REFUSED, wattsOf } from './api.ts'
 
-const USUAL_PORT = 8123
+const DEFAULT_PORT = 8123
 const MAX_STATES_BYTES = 32 * 1024 * 1024
 /** The suffixes that integrations append to a switch's ID to name its power sensor. */
 const SENSOR_SUFFIXES = ['power', 'current_consumption', 'active_power', 'energy_power']
@@ -18,7 +18,7 @@ export const setup: DeviceSetup<Hub> = {
     needed: 'always',
     hint: 'Put a long-lived access token into HOME_ASSISTANT_TOKEN.',
   },
-  section: async ({ address, port = USUAL_PORT, secret }) => ({
+  section: async ({ address, port = DEFAULT_PORT, secret }) => ({
     ok: true,
     value: [
       {
@@ -39,7 +39,7 @@ export const setup: DeviceSetup<Hub> = {
         error: { ...states.error, sentence: `Home Assistant at ${hub.url}: ${states.error.sentence}` },
       }
     const byId = new Map(states.value.map((state) => [state.entity_id, state]))
-    const outlets = states.value.filter(mayBePlug).map((each) => listed(each, byId))
+    const outlets = states.value.filter(mayBePlug).map((each) => toHubSwitch(each, byId))
     return { ok: true, value: { deviceId: hub.url, model: 'Home Assistant', transport: 'REST API', outlets } }
   },
   search: (network) =>
@@ -54,7 +54,7 @@ function mayBePlug({ entity_id, attributes }: EntityState): boolean {
   return [attributes.supported_color_modes ?? []].flat().every((mode) => mode === 'onoff' || mode === 'brightness')
 }
 
-function listed(entity: EntityState, byId: ReadonlyMap<string, EntityState>): HubSwitch {
+function toHubSwitch(entity: EntityState, byId: ReadonlyMap<string, EntityState>): HubSwitch {
   const stem = entity.entity_id.replace(/^\w+/, 'sensor')
   const sensor = SENSOR_SUFFIXES.map((suffix) => byId.get(`${stem}_${suffix}`)).find(
     (each) => wattsOf(each) !== undefined,

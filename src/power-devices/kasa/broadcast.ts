@@ -1,10 +1,10 @@
 import { z } from 'zod'
 import { parseJsonObject } from '../../core/json.ts'
-import type { Outcome } from '../../ports/power-device.ts'
+import type { DeviceOutcome } from '../../ports/power-device.ts'
 import { searchByUdp } from '../udp-search.ts'
-import { tame, whyNoSwitch } from './dialects/dialect.ts'
+import { sanitizeText, unsupportedTypeReason } from './dialects/dialect.ts'
 import { sysinfoMessage } from './dialects/iot.ts'
-import { WAY_OUT } from './transports/exchange.ts'
+import { COMPATIBILITY_HINT } from './transports/exchange.ts'
 import { xorDecrypt, xorEncrypt } from './transports/legacy/cipher.ts'
 import { DISCOVERY_PORT_V2, PROBE_V2 } from './wake.ts'
 
@@ -40,7 +40,7 @@ export type FoundKasa = {
   readonly unusable?: string
 }
 
-const text = z.string().transform(tame).optional().catch(undefined)
+const text = z.string().transform(sanitizeText).optional().catch(undefined)
 
 const sysinfo = z.looseObject({ model: z.string(), deviceId: text, alias: text, type: text, mic_type: text })
 
@@ -64,10 +64,10 @@ export function readLegacyAnswer(datagram: Uint8Array, address: string): FoundKa
   const info = legacyAnswer.safeParse(parseJsonObject(xorDecrypt(datagram))).data?.system.get_sysinfo
   if (info === undefined) return undefined
   const type = info.mic_type ?? info.type
-  const unusable = type === undefined ? undefined : whyNoSwitch(type)
+  const unusable = type === undefined ? undefined : unsupportedTypeReason(type)
   return {
     address,
-    model: tame(info.model),
+    model: sanitizeText(info.model),
     alias: info.alias || undefined,
     deviceId: info.deviceId,
     via: 'legacy',
@@ -83,13 +83,16 @@ export function readAnswerV2(datagram: Buffer, address: string): FoundKasa | und
   const result = answerV2.safeParse(parseJsonObject(datagram.subarray(HEADER_BYTES_V2).toString('utf8'))).data?.result
   if (result === undefined) return undefined
   const { device_type: type, device_model: model = 'unknown model', mgt_encrypt_schm: offered } = result
-  const unusable = whyNoSwitch(type) ?? whyUnspoken(offered)
+  const unusable = unsupportedTypeReason(type) ?? unsupportedProtocolReason(offered)
   return { address, model, via: 'v2', port: offered.http_port, protocol: offered.encrypt_type, unusable }
 }
 
-function whyUnspoken({ encrypt_type: protocol, is_support_https: https }: z.output<typeof scheme>): string | undefined {
+function unsupportedProtocolReason({
+  encrypt_type: protocol,
+  is_support_https: https,
+}: z.output<typeof scheme>): string | undefined {
   if (protocol === undefined || (https !== true && ['KLAP', 'AES', 'TPAP'].includes(protocol))) return undefined
-  return `its protocol (${protocol}${https === true ? ' over TLS' : ''}) is not supported: ${WAY_OUT}`
+  return `its protocol (${protocol}${https === true ? ' over TLS' : ''}) is not supported: ${COMPATIBILITY_HINT}`
 }
 
 /** Merges two responses from one device. The legacy response has more detail and takes precedence. */
@@ -101,7 +104,7 @@ function merge(before: FoundKasa | undefined, now: FoundKasa): FoundKasa {
  * Searches the local network with both discovery protocols and returns the Kasa devices that respond within `waitMs`.
  * Each address is listed once.
  */
-export function broadcastDiscover(options: BroadcastOptions): Promise<Outcome<readonly FoundKasa[]>> {
+export function broadcastDiscover(options: BroadcastOptions): Promise<DeviceOutcome<readonly FoundKasa[]>> {
   const { broadcastAddress: address, port = 9999, portV2 = DISCOVERY_PORT_V2 } = options
   return searchByUdp<FoundKasa>({
     ...options,

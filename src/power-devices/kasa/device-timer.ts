@@ -1,8 +1,8 @@
 import type { Dialect, QueryFailure, Target } from './dialects/dialect.ts'
-import type { QueryLine } from './query.ts'
+import type { RequestQueue } from './query.ts'
 
 /** The handle for one outlet's countdown timer. */
-export type Countdown = { readonly line: QueryLine; readonly timers: Dialect['timers']; readonly target: Target }
+export type Countdown = { readonly line: RequestQueue; readonly timers: Dialect['timers']; readonly target: Target }
 
 type Done = { readonly ok: true } | QueryFailure
 

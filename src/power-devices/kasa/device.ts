@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import {
   type DeviceIdentity,
-  OFF_LEAVES_WITHIN_MS,
-  type Outcome,
+  type DeviceOutcome,
+  OFF_SEND_DEADLINE_MS,
   type OutletReading,
   type PowerDevice,
 } from '../../ports/power-device.ts'
@@ -11,13 +11,13 @@ import { BACKOFF_AFTER_TIMEOUT_MS, callBudgetMs, MAX_TRIES } from './budget.ts'
 import { armTimer, type Countdown, disarmTimer, keepTimer } from './device-timer.ts'
 import { failed, type Outlet, type Result, type Sysinfo } from './dialects/dialect.ts'
 import type { KasaSettings } from './driver.ts'
-import { QueryLine } from './query.ts'
-import { Reader, readingOf, type Seen } from './reader.ts'
+import { RequestQueue } from './query.ts'
+import { DeviceReader, type DeviceSnapshot, readingOf } from './reader.ts'
 import { type KasaRuntime, realRuntime } from './runtime.ts'
 import { Account } from './transports/account.ts'
 import { aesHandshake } from './transports/aes.ts'
 import { TransportDetector } from './transports/detect.ts'
-import { always, type MayLeave, type Transport } from './transports/exchange.ts'
+import { alwaysSend, type SendGuard, type Transport } from './transports/exchange.ts'
 import { klapHandshake } from './transports/klap/session.ts'
 import { XorTransport } from './transports/legacy/transport.ts'
 import { SessionTransport } from './transports/session.ts'
@@ -25,7 +25,7 @@ import { tpapHandshake } from './transports/tpap/session.ts'
 import { wake } from './wake.ts'
 
 /** For this long, an OFF may use the child ID from the last reading, so that it can be sent immediately. */
-const SEEN_FRESH_MS = 60_000
+const SNAPSHOT_MAX_AGE_MS = 60_000
 
 function transportsOf(settings: KasaSettings, runtime: KasaRuntime): Transport[] {
   const { address, port, transport, timeout: timeoutMs } = settings
@@ -38,7 +38,7 @@ function transportsOf(settings: KasaSettings, runtime: KasaRuntime): Transport[]
   ].filter(({ kind }) => transport === 'auto' || transport === kind)
 }
 
-type Found = { readonly info: Seen; readonly outlet: Outlet }
+type FoundOutlet = { readonly info: DeviceSnapshot; readonly outlet: Outlet }
 
 /** Finds an outlet by its zero-based number. Aliases are not used, because a user could change one by accident. */
 function findOutlet(info: Sysinfo, outlet: string): Result<Outlet> {
@@ -58,32 +58,32 @@ export class KasaDevice implements PowerDevice {
   readonly listsAll = true
   readonly #settings: KasaSettings
   readonly #runtime: KasaRuntime
-  readonly #line: QueryLine
+  readonly #queue: RequestQueue
   readonly #closing = new AbortController()
-  readonly #reader: Reader
+  readonly #reader: DeviceReader
   /** The timers that were armed but have not been confirmed as running since their outlet was turned off. */
   readonly #armed = new Map<string, { readonly deviceId: string; readonly dueMonoMs: number }>()
   /**
    * The device ID from the last `identify`, which the core has checked against its pin. No other device is switched.
    */
   #deviceId: string | undefined
-  #seen: { readonly info: Seen; readonly atMonoMs: number } | undefined
+  #snapshot: { readonly info: DeviceSnapshot; readonly atMonoMs: number } | undefined
 
   constructor(name: string, settings: KasaSettings, runtime: KasaRuntime = realRuntime) {
     this.name = name
     this.#settings = settings
     this.#runtime = runtime
-    this.#line = new QueryLine(new TransportDetector(transportsOf(settings, runtime)), runtime, () =>
+    this.#queue = new RequestQueue(new TransportDetector(transportsOf(settings, runtime)), runtime, () =>
       wake(settings.address),
     )
-    this.#reader = new Reader(this.#line)
+    this.#reader = new DeviceReader(this.#queue)
   }
 
-  identify(signal: AbortSignal): Promise<Outcome<DeviceIdentity>> {
+  identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
     return this.#call('identifying it', signal, async (within) => {
-      const seen = await this.#look(within)
+      const seen = await this.#readSnapshot(within)
       if (!seen.ok) return seen
-      await this.#line.makeReady(within)
+      await this.#queue.makeReady(within)
       const info = seen.value
       this.#deviceId = info.deviceId
       const identity: DeviceIdentity = {
@@ -97,16 +97,16 @@ export class KasaDevice implements PowerDevice {
     })
   }
 
-  readAll(signal: AbortSignal): Promise<Outcome<readonly OutletReading[]>> {
+  readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
     return this.#call('reading its outlets', signal, async (within) => {
-      const seen = await this.#look(within)
+      const seen = await this.#readSnapshot(within)
       if (!seen.ok) return seen
       const readings = await this.#reader.meter(seen.value, seen.value.outlets, within)
       return signal.aborted ? failed('aborted', 'the call was cancelled', false) : { ok: true, value: readings }
     })
   }
 
-  read(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
+  read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
     return this.#call(`reading outlet ${outlet}`, signal, async (within) => {
       const found = await this.#find(outlet, within)
       if (!found.ok) return found
@@ -118,14 +118,14 @@ export class KasaDevice implements PowerDevice {
     })
   }
 
-  turnOff(outlet: string, signal: AbortSignal, withinMs = OFF_LEAVES_WITHIN_MS): Promise<Outcome<OutletReading>> {
+  turnOff(outlet: string, signal: AbortSignal, withinMs = OFF_SEND_DEADLINE_MS): Promise<DeviceOutcome<OutletReading>> {
     return this.#call(`turning outlet ${outlet} off`, signal, async (within) => {
       const switched = await this.#switchOff(outlet, withinMs, within)
       return switched.ok ? this.#readBack(outlet, within) : switched
     })
   }
 
-  turnOn(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
+  turnOn(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
     this.#armed.delete(outlet)
     return this.#call(`turning outlet ${outlet} on`, signal, async (within) => {
       const switched = await this.#switch(outlet, 'on', within)
@@ -133,7 +133,7 @@ export class KasaDevice implements PowerDevice {
     })
   }
 
-  arm(outlet: string, seconds: number, signal: AbortSignal): Promise<Outcome<void>> {
+  arm(outlet: string, seconds: number, signal: AbortSignal): Promise<DeviceOutcome<void>> {
     assert(Number.isInteger(seconds) && seconds > 0, 'a device-side timer runs for whole seconds')
     return this.#call(`arming the timer of outlet ${outlet}`, signal, async (within) => {
       const found = await this.#find(outlet, within)
@@ -142,12 +142,12 @@ export class KasaDevice implements PowerDevice {
       const dueMonoMs = this.#runtime.monoMs() + seconds * 1000
       if (armed.ok) this.#armed.set(outlet, { deviceId: found.value.info.deviceId, dueMonoMs })
       // The OFF follows next, so the session is prepared now.
-      await this.#line.makeReady(within)
+      await this.#queue.makeReady(within)
       return armed.ok ? { ok: true, value: undefined } : armed
     })
   }
 
-  disarm(outlet: string, signal: AbortSignal): Promise<Outcome<void>> {
+  disarm(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<void>> {
     this.#armed.delete(outlet)
     return this.#call(`disarming the timer of outlet ${outlet}`, signal, async (within) => {
       const found = await this.#find(outlet, within)
@@ -160,7 +160,7 @@ export class KasaDevice implements PowerDevice {
   /** Aborts all calls that are in flight. */
   async close(): Promise<void> {
     this.#closing.abort()
-    this.#line.forget()
+    this.#queue.forget()
   }
 
   /** Runs one call within its time budget, and adds the device and the operation to the message of any failure. */
@@ -168,26 +168,26 @@ export class KasaDevice implements PowerDevice {
     deed: string,
     signal: AbortSignal,
     work: (within: AbortSignal) => Promise<Result<T>>,
-  ): Promise<Outcome<T>> {
+  ): Promise<DeviceOutcome<T>> {
     const budgetMs = callBudgetMs(this.#settings)
     const deadline = startDeadline(budgetMs, [signal, this.#closing.signal])
     const result = await work(deadline.signal).finally(() => deadline.end())
     if (result.ok) return result
     const { code, what, mayHaveLanded } = result
     const late = code === 'aborted' && deadline.expired()
-    const words = late ? `no result within ${spell(budgetMs)}` : what
+    const words = late ? `no result within ${durationText(budgetMs)}` : what
     const sentence = `${this.name} (kasa at ${this.#settings.address}), ${deed}: ${words}`
     return { ok: false, error: { code: late ? 'timeout' : code, sentence, mayHaveLanded } }
   }
 
-  async #look(signal: AbortSignal): Promise<Result<Seen>> {
+  async #readSnapshot(signal: AbortSignal): Promise<Result<DeviceSnapshot>> {
     const seen = await this.#reader.look(signal)
-    if (seen.ok) this.#seen = { info: seen.value, atMonoMs: this.#runtime.monoMs() }
+    if (seen.ok) this.#snapshot = { info: seen.value, atMonoMs: this.#runtime.monoMs() }
     return seen
   }
 
-  async #find(outlet: string, signal: AbortSignal): Promise<Result<Found>> {
-    const seen = await this.#look(signal)
+  async #find(outlet: string, signal: AbortSignal): Promise<Result<FoundOutlet>> {
+    const seen = await this.#readSnapshot(signal)
     if (!seen.ok) return seen
     this.#deviceId ??= seen.value.deviceId
     if (seen.value.deviceId !== this.#deviceId) {
@@ -197,14 +197,14 @@ export class KasaDevice implements PowerDevice {
     return found.ok ? { ok: true, value: { info: seen.value, outlet: found.value } } : found
   }
 
-  #countdown({ info, outlet }: Found): Countdown {
-    return { line: this.#line, timers: info.dialect.timers, target: outlet.target }
+  #countdown({ info, outlet }: FoundOutlet): Countdown {
+    return { line: this.#queue, timers: info.dialect.timers, target: outlet.target }
   }
 
   /**
    * Rearms an outlet's timer if the OFF cancelled it. This is best effort and delays the caller by at most one timeout.
    */
-  async #keepTimer(found: Found, signal: AbortSignal): Promise<void> {
+  async #keepTimer(found: FoundOutlet, signal: AbortSignal): Promise<void> {
     const { outlet, state } = found.outlet
     const armed = this.#armed.get(outlet)
     if (state !== 'off' || armed?.deviceId !== found.info.deviceId) return
@@ -232,19 +232,19 @@ export class KasaDevice implements PowerDevice {
     const deadline = startDeadline(withinMs, [signal])
     // The clock is checked too, because a process that was suspended can resume before its timers fire.
     const mayLeave = () => this.#runtime.monoMs() < endMonoMs
-    const seen = this.#lastSeen()
+    const seen = this.#recentSnapshot()
     const switched = await this.#switch(outlet, 'off', deadline.signal, mayLeave, seen).finally(() => deadline.end())
     if (switched.ok || switched.code !== 'aborted' || !deadline.expired()) return switched
-    const within = spell(withinMs)
+    const within = durationText(withinMs)
     const what = switched.mayHaveLanded
       ? `no response to the OFF within ${within}`
       : `the OFF could not be sent within ${within}, and will not be sent later: nothing was switched`
     return { ...switched, code: 'timeout', what }
   }
 
-  #lastSeen(): Seen | undefined {
-    const seen = this.#seen
-    return seen !== undefined && this.#runtime.monoMs() - seen.atMonoMs < SEEN_FRESH_MS ? seen.info : undefined
+  #recentSnapshot(): DeviceSnapshot | undefined {
+    const seen = this.#snapshot
+    return seen !== undefined && this.#runtime.monoMs() - seen.atMonoMs < SNAPSHOT_MAX_AGE_MS ? seen.info : undefined
   }
 
   /**
@@ -257,8 +257,8 @@ export class KasaDevice implements PowerDevice {
     outlet: string,
     state: 'on' | 'off',
     signal: AbortSignal,
-    mayLeave: MayLeave = always,
-    seen?: Seen,
+    mayLeave: SendGuard = alwaysSend,
+    seen?: DeviceSnapshot,
   ): Promise<Result<unknown>> {
     let mayHaveLanded = false
     const known = seen === undefined ? undefined : findOutlet(seen, outlet)
@@ -268,7 +268,7 @@ export class KasaDevice implements PowerDevice {
       known?.ok === true &&
       known.value.target.kind === 'child'
     ) {
-      const sent = await this.#line.ask(seen.dialect.relay(known.value.target, state), signal, MAX_TRIES, mayLeave)
+      const sent = await this.#queue.ask(seen.dialect.relay(known.value.target, state), signal, MAX_TRIES, mayLeave)
       if (sent.ok) return sent
       if (sent.code !== 'no-such-outlet' && sent.otherDialect !== true) return sent
       mayHaveLanded = sent.mayHaveLanded
@@ -278,10 +278,10 @@ export class KasaDevice implements PowerDevice {
       if (!found.ok) return { ...found, mayHaveLanded }
       const { target } = found.value.outlet
       const message = found.value.info.dialect.relay(target, state)
-      if (target.kind === 'plug' && attempt > 1) this.#line.forget()
+      if (target.kind === 'plug' && attempt > 1) this.#queue.forget()
       const sent = await (target.kind === 'plug'
-        ? this.#line.askOnce(message, signal, mayLeave)
-        : this.#line.ask(message, signal, MAX_TRIES, mayLeave))
+        ? this.#queue.askOnce(message, signal, mayLeave)
+        : this.#queue.ask(message, signal, MAX_TRIES, mayLeave))
       if (sent.ok) return sent
       mayHaveLanded ||= sent.mayHaveLanded
       const final = target.kind === 'child' || sent.errorCode !== undefined || sent.code === 'aborted'

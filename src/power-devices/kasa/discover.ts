@@ -1,4 +1,4 @@
-import type { DeviceIdentity, Outcome } from '../../ports/power-device.ts'
+import type { DeviceIdentity, DeviceOutcome } from '../../ports/power-device.ts'
 import { KasaDevice } from './device.ts'
 import type { KasaSettings } from './driver.ts'
 
@@ -8,7 +8,10 @@ export type DiscoverOptions = Partial<Omit<KasaSettings, 'address'>> & { readonl
  * Identifies the Kasa device at one address and reads its meters, if it has any. Without an account, the default
  * accounts are tried. `timeout` is in milliseconds and defaults to 5000.
  */
-export async function discoverKasa(address: string, options: DiscoverOptions = {}): Promise<Outcome<DeviceIdentity>> {
+export async function discoverKasa(
+  address: string,
+  options: DiscoverOptions = {},
+): Promise<DeviceOutcome<DeviceIdentity>> {
   const { signal = new AbortController().signal, ...given } = options
   const settings = { address, port: 80, legacyPort: 9999, timeout: 5000, transport: 'auto' as const, ...given }
   const device = new KasaDevice('strip', settings)

@@ -149,7 +149,7 @@ describe('on a bad network', () => {
       expect(await client.identify(signal())).toMatchObject({ ok: true })
       strip.plan({ kind: 'held-command', delayMs: 3000, count: 1 })
       expect(failure(await client.turnOff('0', signal(), 1000))).toMatchObject({ code: 'timeout', mayHaveLanded: true })
-      await expect.poll(() => strip.takenBack(), { timeout: 60_000 }).toBe(1)
+      await expect.poll(() => strip.cancelledCommands(), { timeout: 60_000 }).toBe(1)
       expect(isOn()).toBe(true)
     },
     90_000,

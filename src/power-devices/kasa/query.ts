@@ -1,37 +1,37 @@
 import type { DeviceErrorCode } from '../../ports/power-device.ts'
 import { BACKOFF_AFTER_TIMEOUT_MS, MAX_TRIES } from './budget.ts'
-import { type Answer, failed, type JsonObject, type Message, type QueryFailure } from './dialects/dialect.ts'
+import { failed, type JsonObject, type Message, type ParsedReply, type QueryFailure } from './dialects/dialect.ts'
 import type { KasaRuntime } from './runtime.ts'
 import type { TransportDetector } from './transports/detect.ts'
 import {
-  always,
-  type Cause,
+  alwaysSend,
   type ExchangeFailure,
-  type MayLeave,
+  type FailureCause,
+  type SendGuard,
   type TransportKind,
   type TransportLabel,
 } from './transports/exchange.ts'
 import { requestFailure } from './transports/session.ts'
-import { Turn } from './transports/turn.ts'
+import { FifoLock } from './transports/turn.ts'
 
-const GAP_AFTER_DISCONNECT_MS = 250
+const BACKOFF_AFTER_DISCONNECT_MS = 250
 
 /**
  * Devices throttle rapid handshakes in a way that looks like a wrong password, so a mismatch is retried after these
  * delays.
  */
-const GAPS_AFTER_MISMATCH_MS = [1000, 2000, 4000]
-const MAX_MISMATCHES = GAPS_AFTER_MISMATCH_MS.length + 1
+const BACKOFFS_AFTER_MISMATCH_MS = [1000, 2000, 4000]
+const MAX_MISMATCHES = BACKOFFS_AFTER_MISMATCH_MS.length + 1
 
 /** A message to send. A read-only message may be a function of the transport that carries it. */
-type Question = Message | ((kind: TransportKind) => Message)
+type MessageSource = Message | ((kind: TransportKind) => Message)
 
-export type Queried = { readonly ok: true; readonly value: JsonObject; readonly via: TransportLabel } | QueryFailure
+export type QueryResult = { readonly ok: true; readonly value: JsonObject; readonly via: TransportLabel } | QueryFailure
 
-const UNANSWERED: readonly Cause[] = ['refused', 'timeout', 'disconnected']
-const FINAL: readonly Cause[] = ['aborted', 'late', 'denied']
+const UNANSWERED: readonly FailureCause[] = ['refused', 'timeout', 'disconnected']
+const NON_RETRYABLE_CAUSES: readonly FailureCause[] = ['aborted', 'late', 'denied']
 
-const CODE_OF: Record<Cause, DeviceErrorCode> = {
+const CODE_OF: Record<FailureCause, DeviceErrorCode> = {
   refused: 'unreachable',
   unreachable: 'unreachable',
   disconnected: 'unreachable',
@@ -46,10 +46,14 @@ const CODE_OF: Record<Cause, DeviceErrorCode> = {
   late: 'timeout',
 }
 
-type Replied = { readonly ok: true; readonly answer: Exclude<Answer, { kind: 'busy' }>; readonly via: TransportLabel }
+type Replied = {
+  readonly ok: true
+  readonly answer: Exclude<ParsedReply, { kind: 'busy' }>
+  readonly via: TransportLabel
+}
 
 /** Converts a device's reply to a result. `mayHaveLanded` says whether an earlier attempt may have taken effect. */
-function judge({ answer, via }: Replied, changes: boolean, mayHaveLanded: boolean): Queried {
+function toQueryResult({ answer, via }: Replied, changes: boolean, mayHaveLanded: boolean): QueryResult {
   if (answer.kind === 'answer') return { ok: true, value: answer.value, via }
   if (answer.kind === 'malformed') {
     return { ...failed('malformed-answer', answer.odd, changes), otherDialect: answer.otherDialect }
@@ -63,10 +67,10 @@ function judge({ answer, via }: Replied, changes: boolean, mayHaveLanded: boolea
  * Sends messages to one device, one at a time and with retries. Retrying is safe because every message sets a state
  * rather than toggling it. `mayHaveLanded` records whether any attempt may have changed the device.
  */
-export class QueryLine {
+export class RequestQueue {
   readonly #detector: TransportDetector
   readonly #runtime: KasaRuntime
-  readonly #turn = new Turn()
+  readonly #lock = new FifoLock()
   readonly #wake: () => void
 
   /** `wake` is called whenever the device does not respond. */
@@ -82,28 +86,32 @@ export class QueryLine {
 
   /** Prepares a session so that the next message can be sent immediately. This is best effort. */
   async makeReady(signal: AbortSignal): Promise<void> {
-    const release = await this.#turn.take(signal)
+    const release = await this.#lock.take(signal)
     if (typeof release === 'string') return
     await this.#detector.makeReady(signal).finally(release)
   }
 
   /** Sends `message` with at most `maxTries` attempts, and stops as soon as `mayLeave` returns false. */
-  ask(message: Question, signal: AbortSignal, maxTries = MAX_TRIES, mayLeave = always): Promise<Queried> {
-    return this.#inTurn(signal, () => this.#tries(message, signal, maxTries, mayLeave))
+  ask(message: MessageSource, signal: AbortSignal, maxTries = MAX_TRIES, mayLeave = alwaysSend): Promise<QueryResult> {
+    return this.#withLock(signal, () => this.#sendWithRetries(message, signal, maxTries, mayLeave))
   }
 
   /** Sends `message` without retries, for callers that must identify the device again before each attempt. */
-  askOnce(message: Message, signal: AbortSignal, mayLeave = always): Promise<Queried> {
-    return this.#inTurn(signal, async () => {
+  askOnce(message: Message, signal: AbortSignal, mayLeave = alwaysSend): Promise<QueryResult> {
+    return this.#withLock(signal, async () => {
       const result = await this.#exchange(message, signal, mayLeave)
-      if (result.ok) return judge(result, message.changes, false)
+      if (result.ok) return toQueryResult(result, message.changes, false)
       // A single mismatch does not prove that the credentials are wrong.
       const code = result.cause === 'mismatch' ? 'refused' : CODE_OF[result.cause]
       return { ok: false, code, what: result.what, mayHaveLanded: message.changes && result.sent }
     })
   }
 
-  async #exchange(question: Question, signal: AbortSignal, mayLeave: MayLeave): Promise<Replied | ExchangeFailure> {
+  async #exchange(
+    question: MessageSource,
+    signal: AbortSignal,
+    mayLeave: SendGuard,
+  ): Promise<Replied | ExchangeFailure> {
     const messageFor = typeof question === 'function' ? question : () => question
     const result = await this.#detector.exchange((kind) => messageFor(kind).text, signal, mayLeave)
     if (!result.ok) {
@@ -116,8 +124,8 @@ export class QueryLine {
     return requestFailure('session-lost', `it is busy or has ended the session (error ${answer.errorCode})`)
   }
 
-  async #inTurn(signal: AbortSignal, ask: () => Promise<Queried>): Promise<Queried> {
-    const release = await this.#turn.take(signal)
+  async #withLock(signal: AbortSignal, ask: () => Promise<QueryResult>): Promise<QueryResult> {
+    const release = await this.#lock.take(signal)
     if (release === 'aborted')
       return { ok: false, code: 'aborted', what: 'the call was cancelled', mayHaveLanded: false }
     if (release === 'crowded') {
@@ -130,22 +138,27 @@ export class QueryLine {
     }
   }
 
-  async #tries(message: Question, signal: AbortSignal, maxTries: number, mayLeave: MayLeave): Promise<Queried> {
+  async #sendWithRetries(
+    message: MessageSource,
+    signal: AbortSignal,
+    maxTries: number,
+    mayLeave: SendGuard,
+  ): Promise<QueryResult> {
     const changes = typeof message !== 'function' && message.changes
     const count = { failures: 0, mismatches: 0 }
     let mayHaveLanded = false
     let renewed = false
     for (;;) {
       const result = await this.#exchange(message, signal, mayLeave)
-      if (result.ok) return judge(result, changes, mayHaveLanded)
+      if (result.ok) return toQueryResult(result, changes, mayHaveLanded)
       mayHaveLanded ||= changes && result.sent
-      const stop = (cause: Cause, what: string): QueryFailure => ({
+      const stop = (cause: FailureCause, what: string): QueryFailure => ({
         ok: false,
         code: CODE_OF[cause],
         what,
         mayHaveLanded,
       })
-      if (FINAL.includes(result.cause)) return stop(result.cause, result.what)
+      if (NON_RETRYABLE_CAUSES.includes(result.cause)) return stop(result.cause, result.what)
       // If the session expired since the last request, the first retry does not count as an attempt.
       if (result.reusedSession === true && result.cause !== 'timeout' && !renewed) {
         renewed = true
@@ -163,6 +176,6 @@ export class QueryLine {
 }
 
 function pauseAfter(failure: ExchangeFailure, mismatches: number): number {
-  if (failure.cause === 'mismatch') return GAPS_AFTER_MISMATCH_MS[mismatches - 1] ?? 0
-  return failure.cause === 'timeout' ? BACKOFF_AFTER_TIMEOUT_MS : GAP_AFTER_DISCONNECT_MS
+  if (failure.cause === 'mismatch') return BACKOFFS_AFTER_MISMATCH_MS[mismatches - 1] ?? 0
+  return failure.cause === 'timeout' ? BACKOFF_AFTER_TIMEOUT_MS : BACKOFF_AFTER_DISCONNECT_MS
 }

@@ -2,14 +2,14 @@ import type { OutletReading } from '../../ports/power-device.ts'
 import type { Dialect, Meter, Outlet, Result, Sysinfo } from './dialects/dialect.ts'
 import { iot } from './dialects/iot.ts'
 import { smart } from './dialects/smart.ts'
-import type { QueryLine } from './query.ts'
+import type { RequestQueue } from './query.ts'
 import type { TransportKind, TransportLabel } from './transports/exchange.ts'
 
 /** Meters get fewer attempts, so that an unresponsive one does not delay the other readings for long. */
 const METER_TRIES = 2
 
 /** The state of a device from one reading. */
-export type Seen = Sysinfo & { readonly via: TransportLabel; readonly dialect: Dialect }
+export type DeviceSnapshot = Sysinfo & { readonly via: TransportLabel; readonly dialect: Dialect }
 
 export const readingOf = ({ outlet, state, alias, faults }: Outlet, watts?: number): OutletReading => ({
   outlet,
@@ -20,16 +20,16 @@ export const readingOf = ({ outlet, state, alias, faults }: Outlet, watts?: numb
 })
 
 /** Reads a device's description and meters, and detects its dialect. It never changes the device. */
-export class Reader {
-  readonly #line: QueryLine
+export class DeviceReader {
+  readonly #line: RequestQueue
   /** The dialect last used over each transport, initialized with the usual one. */
   readonly #dialects: Record<TransportKind, Dialect> = { klap: iot, legacy: iot, aes: smart, tpap: smart }
 
-  constructor(line: QueryLine) {
+  constructor(line: RequestQueue) {
     this.#line = line
   }
 
-  async look(signal: AbortSignal): Promise<Result<Seen>> {
+  async look(signal: AbortSignal): Promise<Result<DeviceSnapshot>> {
     let carrier: TransportKind = 'klap'
     const greeting = (kind: TransportKind) => {
       carrier = kind
@@ -47,7 +47,7 @@ export class Reader {
   }
 
   /** Returns the outlets' readings with their watts. The watts are omitted for a meter that fails. */
-  async meter(seen: Seen, outlets: readonly Outlet[], signal: AbortSignal): Promise<OutletReading[]> {
+  async meter(seen: DeviceSnapshot, outlets: readonly Outlet[], signal: AbortSignal): Promise<OutletReading[]> {
     const meters = new Set(seen.metered ? seen.dialect.meters : [])
     const readings: OutletReading[] = []
     for (const outlet of outlets) readings.push(readingOf(outlet, await this.#watts(outlet, meters, signal)))

@@ -1,9 +1,15 @@
-import { tame } from '../../core/visible.ts'
+import { sanitizeLine } from '../../core/visible.ts'
 import { NutConnection } from '../../nut/connection.ts'
 import type { NutFailure, NutOutcome } from '../../nut/protocol.ts'
-import type { DeviceErrorCode, DeviceIdentity, Outcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
+import type {
+  DeviceErrorCode,
+  DeviceIdentity,
+  DeviceOutcome,
+  OutletReading,
+  PowerDevice,
+} from '../../ports/power-device.ts'
 import {
-  type Call,
+  type DeviceCall,
   type DeviceProtocol,
   DONE,
   deviceText,
@@ -52,7 +58,7 @@ export function createNutOutlets(name: string, settings: NutOutletSettings): Pow
  */
 class NutProtocol implements DeviceProtocol {
   readonly #settings: NutOutletSettings
-  readonly #doubts = new Map<string, { readonly status: string | undefined; readonly untilMs: number }>()
+  readonly #unconfirmed = new Map<string, { readonly status: string | undefined; readonly untilMs: number }>()
   #variables: Variables = new Map()
   #commands: ReadonlySet<string> = new Set()
 
@@ -60,9 +66,9 @@ class NutProtocol implements DeviceProtocol {
     this.#settings = settings
   }
 
-  async look(call: Call, only?: string): Promise<Outcome<DeviceIdentity>> {
+  async look(call: DeviceCall, only?: string): Promise<DeviceOutcome<DeviceIdentity>> {
     const { upsName, server, checkLogin } = this.#settings
-    const listed = await this.#connected(call, (upsd) => this.#list(upsd, checkLogin && only === undefined))
+    const listed = await this.#withConnection(call, (upsd) => this.#list(upsd, checkLogin && only === undefined))
     if (!listed.ok) return listed
     const outlets = [...this.#commands]
       .flatMap((command) => OFF_COMMAND.exec(command)?.[1] ?? [])
@@ -76,11 +82,11 @@ class NutProtocol implements DeviceProtocol {
     return { ok: true, value: { deviceId, model, firmware: this.#first('ups.firmware'), transport: 'NUT', outlets } }
   }
 
-  async switch({ outlet, state }: SwitchCommand, call: Call): Promise<Outcome<void>> {
+  async switch({ outlet, state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
     const sent = await this.#instantCommand(call, `outlet.${outlet}.load.${state}`)
     if (sent.ok || sent.error.mayHaveLanded) {
       const untilMs = performance.now() + this.#settings.verifyWithin
-      this.#doubts.set(outlet, { status: this.#first(`outlet.${outlet}.status`), untilMs })
+      this.#unconfirmed.set(outlet, { status: this.#first(`outlet.${outlet}.status`), untilMs })
     }
     return sent
   }
@@ -89,16 +95,16 @@ class NutProtocol implements DeviceProtocol {
    * Arms the timer if `timer` is set. It is opt-in because NUT passes the delay on unchanged and not every model reads
    * it as seconds.
    */
-  async arm(outlet: string, seconds: number, call: Call): Promise<Outcome<void>> {
+  async arm(outlet: string, seconds: number, call: DeviceCall): Promise<DeviceOutcome<void>> {
     if (!this.#settings.timer) return failed('not-supported', '`timer` is not set')
     return this.#instantCommand(call, `outlet.${outlet}.load.on.delay`, String(seconds))
   }
 
-  disarm(outlet: string, call: Call): Promise<Outcome<void>> {
+  disarm(outlet: string, call: DeviceCall): Promise<DeviceOutcome<void>> {
     return this.arm(outlet, -1, call)
   }
 
-  async #list(upsd: NutConnection, logsIn: boolean): Promise<Outcome<void>> {
+  async #list(upsd: NutConnection, logsIn: boolean): Promise<DeviceOutcome<void>> {
     const { upsName } = this.#settings
     // upsd checks a password only when it is used, and LOGIN is the only use that does not affect the device.
     const login = logsIn ? await upsd.ask('LOGIN', upsName) : undefined
@@ -123,18 +129,18 @@ class NutProtocol implements DeviceProtocol {
 
   #reading(outlet: string): OutletReading {
     const status = this.#first(`outlet.${outlet}.status`)
-    const doubt = this.#doubts.get(outlet)
+    const doubt = this.#unconfirmed.get(outlet)
     if (doubt !== undefined && (doubt.status !== status || performance.now() >= doubt.untilMs))
-      this.#doubts.delete(outlet)
+      this.#unconfirmed.delete(outlet)
     const alias = this.#first(`outlet.${outlet}.desc`, `outlet.${outlet}.name`)
     const state = STATUS.exec(status?.toLowerCase() ?? '')?.[1]
-    if (this.#doubts.has(outlet) || (state !== 'on' && state !== 'off')) return { outlet, alias, state: 'unknown' }
+    if (this.#unconfirmed.has(outlet) || (state !== 'on' && state !== 'off')) return { outlet, alias, state: 'unknown' }
     const watts = Number(this.#first(`outlet.${outlet}.realpower`))
     return { outlet, alias, state, watts: Number.isFinite(watts) && watts >= 0 ? watts : undefined }
   }
 
-  #instantCommand(call: Call, ...words: readonly string[]): Promise<Outcome<void>> {
-    return this.#connected(call, async (upsd) => {
+  #instantCommand(call: DeviceCall, ...words: readonly string[]): Promise<DeviceOutcome<void>> {
+    return this.#withConnection(call, async (upsd) => {
       if (call.mayLeave?.() === false) return failed('timeout', 'the command could not be sent in time')
       const sent = await upsd.ask('INSTCMD', this.#settings.upsName, ...words)
       // If the connection is still open, upsd replied with ERR and did not forward the command.
@@ -142,7 +148,10 @@ class NutProtocol implements DeviceProtocol {
     })
   }
 
-  async #connected({ signal }: Call, work: (upsd: NutConnection) => Promise<Outcome<void>>): Promise<Outcome<void>> {
+  async #withConnection(
+    { signal }: DeviceCall,
+    work: (upsd: NutConnection) => Promise<DeviceOutcome<void>>,
+  ): Promise<DeviceOutcome<void>> {
     const { server: host, upsName: name, timeout } = this.#settings
     const opened = await NutConnection.open({ ...this.#settings, name, host }, timeout, signal)
     const outcome = opened.ok ? await work(opened.value).finally(() => opened.value.close()) : failureOf(opened)
@@ -152,6 +161,6 @@ class NutProtocol implements DeviceProtocol {
   }
 }
 
-function failureOf({ code, sentence }: NutOutcome<never> & { ok: false }, mayHaveLanded = false): Outcome<never> {
-  return failed(CODES[code], tame(sentence.replace(/\.$/, '')), mayHaveLanded)
+function failureOf({ code, sentence }: NutOutcome<never> & { ok: false }, mayHaveLanded = false): DeviceOutcome<never> {
+  return failed(CODES[code], sanitizeLine(sentence.replace(/\.$/, '')), mayHaveLanded)
 }

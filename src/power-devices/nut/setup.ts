@@ -1,8 +1,8 @@
 import { NutConnection } from '../../nut/connection.ts'
-import type { DeviceSetup, Outcome } from '../../ports/power-device.ts'
+import type { DeviceOutcome, DeviceSetup } from '../../ports/power-device.ts'
 import { deviceText, failed } from '../verified-device.ts'
 
-const USUAL_PORT = 3493
+const DEFAULT_PORT = 3493
 const TIMEOUT_MS = 10_000
 
 export const setup: DeviceSetup = {
@@ -36,7 +36,7 @@ export const setup: DeviceSetup = {
   },
 }
 
-async function onlyDevice(host: string, port = USUAL_PORT): Promise<Outcome<string>> {
+async function onlyDevice(host: string, port = DEFAULT_PORT): Promise<DeviceOutcome<string>> {
   const opened = await NutConnection.open({ name: host, host, port, upsName: '' }, TIMEOUT_MS)
   const rows = opened.ok ? await opened.value.list('UPS').finally(() => opened.value.close()) : opened
   if (!rows.ok) return failed('unreachable', rows.sentence)

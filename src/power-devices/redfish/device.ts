@@ -1,11 +1,11 @@
 import { posix } from 'node:path'
 import { z } from 'zod'
-import type { HttpAnswer } from '../../http-client/call.ts'
-import type { DeviceIdentity, Outcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
+import type { HttpResponse } from '../../http-client/call.ts'
+import type { DeviceIdentity, DeviceOutcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
 import { basicAuthorization, httpRequest, jsonOf, originOf } from '../http-request.ts'
-import { LoginPause } from '../login-pause.ts'
+import { LoginBackoff } from '../login-pause.ts'
 import {
-  type Call,
+  type DeviceCall,
   type DeviceProtocol,
   DONE,
   deviceText,
@@ -63,14 +63,14 @@ export function createRedfish(name: string, settings: Settings): PowerDevice {
  */
 class Redfish implements DeviceProtocol {
   readonly #settings: Settings
-  readonly #pause = new LoginPause(() => performance.now())
+  readonly #pause = new LoginBackoff(() => performance.now())
   #reset: z.output<typeof resetAction> | undefined
 
   constructor(settings: Settings) {
     this.#settings = settings
   }
 
-  async look(call: Call): Promise<Outcome<DeviceIdentity>> {
+  async look(call: DeviceCall): Promise<DeviceOutcome<DeviceIdentity>> {
     const root = await this.#readRoot(call)
     if (!root.ok) return root
     const systems = await this.#get(root.value.Systems, collection, call)
@@ -98,7 +98,7 @@ class Redfish implements DeviceProtocol {
    * Switches the power. It never uses `PushPowerButton`, which toggles, or `GracefulShutdown`, which a hung host
    * ignores.
    */
-  async switch({ state }: SwitchCommand, call: Call): Promise<Outcome<void>> {
+  async switch({ state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
     if (this.#reset === undefined) return NO_RESET
     const { target, 'ResetType@Redfish.AllowableValues': allowed } = this.#reset
     const on = allowed.includes('ForceOn') && !allowed.includes('On') ? 'ForceOn' : 'On'
@@ -127,7 +127,7 @@ class Redfish implements DeviceProtocol {
    * Reads the service root without credentials first, so that the password is not sent to a server that is not a BMC.
    * The root is public, so a success does not validate the login.
    */
-  async #readRoot(call: Call): Promise<Outcome<z.output<typeof serviceRoot>>> {
+  async #readRoot(call: DeviceCall): Promise<DeviceOutcome<z.output<typeof serviceRoot>>> {
     const answer = await this.#request('/redfish/v1/', call)
     if (answer.ok && answer.value.status === 401) return this.#get('/redfish/v1/', serviceRoot, call)
     if (answer.ok && !this.#settings.https && String(answer.value.headers.location).startsWith('https:')) {
@@ -142,7 +142,7 @@ class Redfish implements DeviceProtocol {
     return jsonOf(answer, serviceRoot, call, 'it denies access to Redfish')
   }
 
-  async #get<T>(resource: string, shape: z.ZodType<T>, call: Call): Promise<Outcome<T>> {
+  async #get<T>(resource: string, shape: z.ZodType<T>, call: DeviceCall): Promise<DeviceOutcome<T>> {
     const answer = await this.#withLogin(resource, call)
     const isForbidden = answer.ok && answer.value.status === 403
     return jsonOf(
@@ -153,7 +153,7 @@ class Redfish implements DeviceProtocol {
     )
   }
 
-  async #withLogin(resource: string, call: Call, body?: string): Promise<Outcome<HttpAnswer>> {
+  async #withLogin(resource: string, call: DeviceCall, body?: string): Promise<DeviceOutcome<HttpResponse>> {
     const authorization = basicAuthorization(this.#settings.username, this.#settings.password.reveal())
     const paused = this.#pause.holds(authorization)
     if (paused !== undefined) return failed('credentials-refused', paused)
@@ -163,7 +163,12 @@ class Redfish implements DeviceProtocol {
     return answer
   }
 
-  async #request(resource: string, call: Call, login: object = {}, body?: string): Promise<Outcome<HttpAnswer>> {
+  async #request(
+    resource: string,
+    call: DeviceCall,
+    login: object = {},
+    body?: string,
+  ): Promise<DeviceOutcome<HttpResponse>> {
     const { address, port, https, tls, timeout } = this.#settings
     let url = originOf(address, port, https ? 'https' : 'http') + resource
     const headers = {
@@ -186,7 +191,7 @@ class Redfish implements DeviceProtocol {
  * result always has the configured scheme, address and port. A command is repeated only at the same resource, so that a
  * redirect cannot switch another system.
  */
-function redirectOf({ status, headers }: HttpAnswer, url: string, isCommand: boolean): string | undefined {
+function redirectOf({ status, headers }: HttpResponse, url: string, isCommand: boolean): string | undefined {
   if (![301, 302, 307, 308].includes(status) || typeof headers.location !== 'string') return undefined
   const [from, to] = [new URL(url), URL.parse(headers.location, url)]
   if (to === null || to.pathname === from.pathname) return undefined
@@ -199,7 +204,7 @@ const idOf = (resource: string) => deviceText(posix.basename(resource))
 /**
  * Selects the system to control. If there are several, one must be configured, because the first may be another host.
  */
-function chooseSystem(members: readonly string[], wanted: string | undefined): Outcome<string> {
+function chooseSystem(members: readonly string[], wanted: string | undefined): DeviceOutcome<string> {
   const [only, ...more] = members.filter((member) => wanted === undefined || idOf(member) === wanted)
   if (only !== undefined && more.length === 0) return { ok: true, value: only }
   if (members.length === 0) return failed('refused', 'it lists no system')

@@ -1,6 +1,6 @@
 import { isNetworkAddress } from '../../config/values.ts'
-import type { DeviceSetup, FoundDevice, Outcome, SearchedNetwork } from '../../ports/power-device.ts'
-import { learnPin } from '../learn-pin.ts'
+import type { DeviceOutcome, DeviceSetup, FoundDevice, SearchedNetwork } from '../../ports/power-device.ts'
+import { fetchCertificatePin } from '../learn-pin.ts'
 import { searchByUdp } from '../udp-search.ts'
 import { failed } from '../verified-device.ts'
 
@@ -19,7 +19,7 @@ export const setup: DeviceSetup = {
     if ((username ?? overrides.username) === undefined) return failed('credentials-refused', 'Redfish needs a login.')
     // An invalid address is reported later, by schema validation.
     const learns = overrides.tls === undefined && overrides.https !== false && isNetworkAddress(address)
-    const pin = learns ? await learnPin(address, Number(overrides.port ?? port ?? 443)) : undefined
+    const pin = learns ? await fetchCertificatePin(address, Number(overrides.port ?? port ?? 443)) : undefined
     if (pin?.ok === false) return pin
     const value = [
       { key: 'address', value: address },
@@ -34,7 +34,7 @@ export const setup: DeviceSetup = {
 }
 
 /** Searches by SSDP, based on rfSsdpServer.py in DMTF's Redfish-Mockup-Server 1.2.6. */
-async function search({ bindAddress, ssdp, waitMs }: SearchedNetwork): Promise<Outcome<readonly FoundDevice[]>> {
+async function search({ bindAddress, ssdp, waitMs }: SearchedNetwork): Promise<DeviceOutcome<readonly FoundDevice[]>> {
   if (ssdp === undefined) return { ok: true, value: [] }
   const { address, port } = ssdp
   const question = `M-SEARCH * HTTP/1.1\r\nHOST: ${address}:${port}\r\nMAN: "ssdp:discover"\r\nMX: 1\r\nST: ${SEARCH_TARGET}\r\n\r\n`

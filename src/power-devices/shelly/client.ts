@@ -1,8 +1,8 @@
 import { hash, randomBytes } from 'node:crypto'
 import type { z } from 'zod'
-import type { Outcome } from '../../ports/power-device.ts'
+import type { DeviceOutcome } from '../../ports/power-device.ts'
 import { basicAuthorization, httpRequest, httpsPortOf, jsonOf, originOf } from '../http-request.ts'
-import type { Call } from '../verified-device.ts'
+import type { DeviceCall } from '../verified-device.ts'
 import type { ShellySettings } from './driver.ts'
 
 export type ResolvedSettings = ShellySettings & { readonly port: number }
@@ -16,21 +16,21 @@ export class ShellyClient {
   #challenge = ''
   #uses = 0
   /** Whether digest authentication is required. Once it is, the password itself is never sent to this address. */
-  #knowsDigest: boolean
+  #requiresDigest: boolean
 
   constructor(settings: ResolvedSettings) {
     this.#settings = settings
-    this.#knowsDigest = settings.digestOnly
+    this.#requiresDigest = settings.digestOnly
   }
 
   /** Sends a GET request, or a POST request if `body` is given. */
-  async ask<T>(path: string, shape: z.ZodType<T>, call: Call, body?: object): Promise<Outcome<T>> {
+  async ask<T>(path: string, shape: z.ZodType<T>, call: DeviceCall, body?: object): Promise<DeviceOutcome<T>> {
     let answer = await this.#send(path, call, body)
     if (this.#settings.password === undefined) return jsonOf(answer, shape, call, 'it asks for a login: set `password`')
     // A 401 follows the first request or an expired nonce. The request switched nothing, so it is safe to repeat.
     if (answer.ok && answer.value.status === 401) {
       this.#challenge = String(answer.value.headers['www-authenticate'] ?? 'Basic')
-      this.#knowsDigest ||= /^Digest /i.test(this.#challenge)
+      this.#requiresDigest ||= /^Digest /i.test(this.#challenge)
       this.#uses = 0
       answer = await this.#send(path, call, body)
     }
@@ -42,7 +42,7 @@ export class ShellyClient {
    * the redirect, so the request never goes to another address. Without `tls`, the device's own certificate is not
    * verified, which is no weaker than the configured plain HTTP.
    */
-  async #send(path: string, call: Call, body?: object) {
+  async #send(path: string, call: DeviceCall, body?: object) {
     const { address, https, tls } = this.#settings
     const origin = originOf(address, this.#settings.port, https ? 'https' : 'http')
     const answer = await this.#request({ origin, tls }, path, call, body)
@@ -51,7 +51,12 @@ export class ShellyClient {
     return this.#request({ origin: originOf(address, port, 'https'), tls: tls ?? { verify: false } }, path, call, body)
   }
 
-  #request({ origin, tls }: { origin: string; tls: ShellySettings['tls'] }, path: string, call: Call, body?: object) {
+  #request(
+    { origin, tls }: { origin: string; tls: ShellySettings['tls'] },
+    path: string,
+    call: DeviceCall,
+    body?: object,
+  ) {
     const { timeout: timeoutMs } = this.#settings
     const headers: Record<string, string> = body === undefined ? {} : { 'content-type': 'application/json' }
     const authorization = this.#authorization(body === undefined ? 'GET' : 'POST', path)
@@ -63,7 +68,7 @@ export class ShellyClient {
   #authorization(method: string, uri: string): string | undefined {
     const { username, password } = this.#settings
     if (password === undefined || this.#challenge === '' || uri === '/shelly') return undefined
-    if (!this.#knowsDigest) return basicAuthorization(username, password.reveal())
+    if (!this.#requiresDigest) return basicAuthorization(username, password.reveal())
     this.#uses += 1
     const request = { method, uri, count: this.#uses, cnonce: randomBytes(12).toString('hex') }
     return digestAuthorization(this.#challenge, 'admin', password.reveal(), request)

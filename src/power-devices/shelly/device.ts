@@ -1,13 +1,13 @@
 import { z } from 'zod'
 import {
   type DeviceIdentity,
-  type Outcome,
+  type DeviceOutcome,
   type OutletReading,
   type PowerDevice,
   reportedFaults,
 } from '../../ports/power-device.ts'
 import {
-  type Call,
+  type DeviceCall,
   type DeviceProtocol,
   DONE,
   deviceText,
@@ -70,7 +70,7 @@ class ShellyProtocol implements DeviceProtocol {
     this.#client = client
   }
 
-  async look(call: Call, only?: string): Promise<Outcome<DeviceIdentity>> {
+  async look(call: DeviceCall, only?: string): Promise<DeviceOutcome<DeviceIdentity>> {
     const info = await this.#client.ask('/shelly', deviceInfo, call)
     if (!info.ok) return info
     const { mac, gen, type, model = type ?? 'Shelly', fw, ver: firmware = fw } = info.value
@@ -92,7 +92,7 @@ class ShellyProtocol implements DeviceProtocol {
     return { ok: true, value: { deviceId: mac.toUpperCase(), model, firmware, transport: `Gen ${gen}`, outlets } }
   }
 
-  async switch(command: SwitchCommand, call: Call): Promise<Outcome<void>> {
+  async switch(command: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
     const sent = await this.#generation.set(this.#client, command, call)
     if (!sent.ok) return sent
     if (command.state === 'off') return DONE
@@ -106,12 +106,12 @@ class ShellyProtocol implements DeviceProtocol {
     )
   }
 
-  async arm(): Promise<Outcome<void>> {
+  async arm(): Promise<DeviceOutcome<void>> {
     return DONE
   }
 
   /** Cancels the timer by setting the current state again without one, because the API has no cancel call. */
-  async disarm(outlet: string, call: Call): Promise<Outcome<void>> {
+  async disarm(outlet: string, call: DeviceCall): Promise<DeviceOutcome<void>> {
     const before = await this.#relay(outlet, call)
     if (!before.ok) return before
     if (!before.value.hasTimer) return DONE
@@ -128,7 +128,7 @@ class ShellyProtocol implements DeviceProtocol {
       : DONE
   }
 
-  async #relay(outlet: string, call: Call): Promise<Outcome<Relay>> {
+  async #relay(outlet: string, call: DeviceCall): Promise<DeviceOutcome<Relay>> {
     const relays = await this.#generation.relays(this.#client, call)
     if (!relays.ok) return relays
     const relay = relays.value.find((each) => each.outlet === outlet)

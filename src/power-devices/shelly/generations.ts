@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import type { Outcome } from '../../ports/power-device.ts'
-import { type Call, deviceText, failed, type SwitchCommand } from '../verified-device.ts'
+import type { DeviceOutcome } from '../../ports/power-device.ts'
+import { type DeviceCall, deviceText, failed, type SwitchCommand } from '../verified-device.ts'
 import type { ShellyClient } from './client.ts'
 
 // The state of a relay. This file is based on shelly-api-docs.shelly.cloud (Gen 2: Switch, Authentication) and on
@@ -27,15 +27,15 @@ export type Setup = { readonly device?: string; readonly relays: ReadonlyMap<str
 
 /** The operations that differ between the Gen 1 and Gen 2 APIs. */
 export interface Generation {
-  relays(client: ShellyClient, call: Call): Promise<Outcome<readonly Relay[]>>
-  setup(client: ShellyClient, call: Call): Promise<Outcome<Setup>>
-  set(client: ShellyClient, command: SwitchCommand, call: Call): Promise<Outcome<unknown>>
+  relays(client: ShellyClient, call: DeviceCall): Promise<DeviceOutcome<readonly Relay[]>>
+  setup(client: ShellyClient, call: DeviceCall): Promise<DeviceOutcome<Setup>>
+  set(client: ShellyClient, command: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<unknown>>
 }
 
 const watts = z.number().nonnegative().optional().catch(undefined)
 const named = z.object({ name: z.string().nullish().transform(deviceText) })
 
-const word = z.string().optional().catch(undefined)
+const optionalText = z.string().optional().catch(undefined)
 const flag = z.boolean().catch(false)
 
 const relay = z.object({
@@ -61,7 +61,7 @@ const gen1Relays = z
     }),
   )
 const gen1RelaySettings = named
-  .extend({ default_state: word, auto_off: z.number().catch(0) })
+  .extend({ default_state: optionalText, auto_off: z.number().catch(0) })
   .transform(({ name, default_state, auto_off }) => ({ name, initialState: default_state, hasAutoOff: auto_off > 0 }))
 const gen1Setup = named.extend({ relays: z.array(gen1RelaySettings).default([]) }).transform(({ name, relays }) => {
   return { device: name, relays: new Map(relays.map((each, index) => [String(index), each])) }
@@ -82,7 +82,12 @@ const frame = z.union([
 ])
 type Components = Readonly<Record<string, unknown>>
 
-async function rpc(client: ShellyClient, method: string, call: Call, params?: object): Promise<Outcome<Components>> {
+async function rpc(
+  client: ShellyClient,
+  method: string,
+  call: DeviceCall,
+  params?: object,
+): Promise<DeviceOutcome<Components>> {
   const answer = await client.ask('/rpc', frame, call, { id: 1, method, params })
   if (!answer.ok) return answer
   if ('result' in answer.value) return { ok: true, value: answer.value.result }
@@ -104,10 +109,10 @@ const switchStatus = z.object({
   apower: watts,
   timer_duration: z.number().nullish(),
   errors: z.array(z.string()).catch([]),
-  source: word,
+  source: optionalText,
 })
 const switchSettings = named
-  .extend({ initial_state: word, auto_off: flag })
+  .extend({ initial_state: optionalText, auto_off: flag })
   .transform(({ name, initial_state, auto_off }) => ({ name, initialState: initial_state, hasAutoOff: auto_off }))
 const system = z.object({ device: named })
 

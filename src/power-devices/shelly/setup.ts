@@ -3,7 +3,7 @@ import { parseJsonObject } from '../../core/json.ts'
 import { httpCall } from '../../http-client/call.ts'
 import type { DeviceSetup, SetupTarget } from '../../ports/power-device.ts'
 import { httpsPortOf, originOf } from '../http-request.ts'
-import { learnPin } from '../learn-pin.ts'
+import { fetchCertificatePin } from '../learn-pin.ts'
 import { searchMdns } from '../mdns.ts'
 
 const PROBE_WITHIN_MS = 5000
@@ -59,6 +59,6 @@ async function webInterfaceOf({ address, port, overrides }: SetupTarget): Promis
     if (isFixed || (!answer.ok && answer.code === 'timeout')) return plain
     securePort = redirected ?? securePort
   }
-  const pin = await learnPin(address, securePort)
+  const pin = await fetchCertificatePin(address, securePort)
   return pin.ok ? { ...plain, port: securePort === 443 ? undefined : securePort, https: true, tls: pin.value } : plain
 }

@@ -1,14 +1,14 @@
 import { z } from 'zod'
 import {
   type DeviceIdentity,
-  type Outcome,
+  type DeviceOutcome,
   type OutletReading,
   type PowerDevice,
   reportedFaults,
 } from '../../ports/power-device.ts'
 import { httpRequest, jsonOf, originOf } from '../http-request.ts'
 import {
-  type Call,
+  type DeviceCall,
   type DeviceProtocol,
   DONE,
   deviceText,
@@ -79,7 +79,7 @@ class TasmotaProtocol implements DeviceProtocol {
     this.#settings = settings
   }
 
-  async look(call: Call, only?: string): Promise<Outcome<DeviceIdentity>> {
+  async look(call: DeviceCall, only?: string): Promise<DeviceOutcome<DeviceIdentity>> {
     const answer = await this.#command('Status 0', call)
     if (!answer.ok) return answer
     const { data } = status.safeParse(answer.value)
@@ -94,7 +94,7 @@ class TasmotaProtocol implements DeviceProtocol {
     }
   }
 
-  async switch({ outlet, state, onAfterSeconds }: SwitchCommand, call: Call): Promise<Outcome<void>> {
+  async switch({ outlet, state, onAfterSeconds }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
     const plain = `Power${outlet} ${state === 'on' ? 1 : 0}`
     const command = onAfterSeconds === undefined ? plain : `TimedPower${outlet} ${onAfterSeconds * 1000},0`
     const sent = await this.#command(command, call)
@@ -102,12 +102,12 @@ class TasmotaProtocol implements DeviceProtocol {
   }
 
   /** Checks that the firmware has a timer by clearing it. The timer itself is set by the OFF command. */
-  async arm(outlet: string, seconds: number, call: Call): Promise<Outcome<void>> {
+  async arm(outlet: string, seconds: number, call: DeviceCall): Promise<DeviceOutcome<void>> {
     if (seconds * 1000 >= 2 ** 31) return failed('not-supported', 'its timer cannot run that long')
     return this.disarm(outlet, call)
   }
 
-  async disarm(outlet: string, call: Call): Promise<Outcome<void>> {
+  async disarm(outlet: string, call: DeviceCall): Promise<DeviceOutcome<void>> {
     const cleared = await this.#command(`TimedPower${outlet}`, call)
     if (!cleared.ok) return cleared
     // Firmware that ignores `TimedPower` would also ignore an OFF that is sent with it.
@@ -116,14 +116,14 @@ class TasmotaProtocol implements DeviceProtocol {
   }
 
   /** Queries `PulseTime` without changing it. On failure the previous result is kept, so that an ON is not blocked. */
-  async #readPulses(call: Call): Promise<void> {
+  async #readPulses(call: DeviceCall): Promise<void> {
     const answer = await this.#command('PulseTime', call)
     if (!answer.ok) return
     const times = pulseTimes.safeParse(answer.value).data ?? []
     this.#pulses = { times, isIgnored: Object.keys(answer.value).length === 0 }
   }
 
-  async #command(cmnd: string, call: Call): Promise<Outcome<z.output<typeof fields>>> {
+  async #command(cmnd: string, call: DeviceCall): Promise<DeviceOutcome<z.output<typeof fields>>> {
     const { address, port, username, password, timeout: timeoutMs } = this.#settings
     const origin = originOf(address, port)
     const login = password === undefined ? {} : { user: username, password: password.reveal() }

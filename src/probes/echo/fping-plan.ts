@@ -12,18 +12,18 @@ export type FpingPlan = {
 /** The processing time per packet in this process and fping, on top of the interval. It was measured at 0.08 ms. */
 const PACKET_MS = 0.1
 /** The time reserved for starting both fping runs, reading their final output, and killing one that hangs. */
-const AROUND_MS = 500
+const PROCESS_OVERHEAD_MS = 500
 /**
  * Packets are spread over one second for a hundred or more addresses, and sent one per millisecond for thousands.
  * Switches and old hosts cope with that rate.
  */
 const SPREAD_MS = 1_000
 const SLOWEST_INTERVAL_MS = 10
-const USUAL_INTERVAL_MS = 1
+const DEFAULT_INTERVAL_MS = 1
 /** At a shorter interval, replies overflow the socket buffers and healthy hosts would appear not to respond. */
 const FASTEST_INTERVAL_MS = 0.3
 /** The fractions of the configured timeout to try, in order of preference. A shorter wait would prove nothing. */
-const SHARES = [1, 0.75, 0.5]
+const TIMEOUT_FRACTIONS = [1, 0.75, 0.5]
 
 /**
  * Plans how to ping `count` addresses within `budgetMs`, even if none replies, with `minTries` to `maxTries` echo
@@ -37,9 +37,9 @@ export function planFping(
   [minTries, maxTries]: readonly [number, number],
   budgetMs: number,
 ): FpingPlan | undefined {
-  const usualMs = Math.min(SLOWEST_INTERVAL_MS, Math.max(USUAL_INTERVAL_MS, SPREAD_MS / Math.max(1, count)))
-  const restMs = budgetMs - AROUND_MS
-  for (const share of SHARES) {
+  const usualMs = Math.min(SLOWEST_INTERVAL_MS, Math.max(DEFAULT_INTERVAL_MS, SPREAD_MS / Math.max(1, count)))
+  const restMs = budgetMs - PROCESS_OVERHEAD_MS
+  for (const share of TIMEOUT_FRACTIONS) {
     for (let tries = maxTries; tries >= minTries; tries -= 1) {
       const fittingMs = (restMs - timeoutMs * share) / (count * tries) - PACKET_MS
       if (fittingMs < FASTEST_INTERVAL_MS) continue

@@ -1,6 +1,6 @@
 import { type ChildOutcome, runChild } from '../../process/run-child.ts'
 import { type FpingPlan, planFping } from './fping-plan.ts'
-import { CANARIES, type EchoReport, isCanary, nothingKnown } from './report.ts'
+import { CANARIES, type EchoReport, inconclusiveReport, isCanary } from './report.ts'
 
 export type FpingRound = {
   /**
@@ -25,11 +25,11 @@ export async function fpingRound(round: FpingRound): Promise<EchoReport | 'missi
   const { addresses, timeoutMs, retries, endsMs, signal, env } = round
   const budgetMs = endsMs - performance.now()
   const plan = planFping(addresses.length, timeoutMs, [2, retries + 1], budgetMs)
-  if (!plan) return nothingKnown(NO_TIME)
+  if (!plan) return inconclusiveReport(NO_TIME)
   const asked = addresses.slice(0, plan.capacity)
   const leftOut = new Set(addresses.slice(plan.capacity))
 
-  const swept = await sweep({ addresses: asked, plan, budgetMs, signal, env })
+  const swept = await pingAllOnce({ addresses: asked, plan, budgetMs, signal, env })
   if (swept === 'missing') return 'missing'
   if (swept.distrust !== undefined) return { ...swept, waitedMs: 0, leftOut }
   const pending = asked.filter((address) => !swept.answeredMs.has(address))
@@ -41,7 +41,7 @@ export async function fpingRound(round: FpingRound): Promise<EchoReport | 'missi
   const lookPlan = planFping(again.length, timeoutMs - plan.tryMs, [1, plan.tries - 1], lookMs)
   if (!lookPlan) return { ...swept, distrust: NO_TIME, waitedMs: 0, leftOut }
   const fitting = again.slice(0, lookPlan.capacity)
-  const looked = await look({ addresses: fitting, plan: lookPlan, budgetMs: lookMs, signal, env })
+  const looked = await pingWithRetries({ addresses: fitting, plan: lookPlan, budgetMs: lookMs, signal, env })
   if (looked === 'missing')
     return { ...swept, distrust: 'fping was uninstalled during the check', waitedMs: 0, leftOut }
   const waitedMs = plan.tryMs + lookPlan.tryMs * lookPlan.tries
@@ -89,11 +89,11 @@ const NOT_SENT = ': error while sending ping: '
  * summary does not distinguish a missing reply from a request that the local system refused to send, so only the
  * replies are used.
  */
-async function sweep(call: FpingCall): Promise<FpingRun | 'missing'> {
-  const child = await run(call, ['-q', '-C', '1', '-p', whole(call.plan.tryMs)])
+async function pingAllOnce(call: FpingCall): Promise<FpingRun | 'missing'> {
+  const child = await run(call, ['-q', '-C', '1', '-p', formatWholeMs(call.plan.tryMs)])
   if (isMissing(child)) return 'missing'
   const answeredMs = readSummary(child.stderr)
-  return { answeredMs, unanswered: new Set(), unsent: new Map(), distrust: distrustOf(child, 0) }
+  return { answeredMs, unanswered: new Set(), unsent: new Map(), distrust: unreliableReason(child, 0) }
 }
 
 /**
@@ -101,11 +101,16 @@ async function sweep(call: FpingCall): Promise<FpingRun | 'missing'> {
  * every send error, and flushes each line, so the output is usable even if it dies. `-B 1` gives every attempt the same
  * timeout.
  */
-async function look(call: FpingCall): Promise<FpingRun | 'missing'> {
+async function pingWithRetries(call: FpingCall): Promise<FpingRun | 'missing'> {
   const child = await run(call, ['-e', '-r', `${call.plan.tries - 1}`, '-B', '1'])
   if (isMissing(child)) return 'missing'
-  const { answeredMs, unanswered } = readStatements(child.stdout)
-  return { answeredMs, unanswered, unsent: readUnsent(child.stderr), distrust: distrustOf(child, unanswered.size) }
+  const { answeredMs, unanswered } = readStatusLines(child.stdout)
+  return {
+    answeredMs,
+    unanswered,
+    unsent: readUnsent(child.stderr),
+    distrust: unreliableReason(child, unanswered.size),
+  }
 }
 
 /** Runs fping with the addresses on standard input. It avoids `-f`, which older versions allow only for root. */
@@ -114,7 +119,7 @@ function run({ addresses, plan, budgetMs, signal, env }: FpingCall, args: readon
   const interval = `${Math.floor(plan.intervalMs * 10) / 10}`
   return runChild({
     command: 'fping',
-    args: [...args, '-t', whole(plan.tryMs), '-i', interval],
+    args: [...args, '-t', formatWholeMs(plan.tryMs), '-i', interval],
     stdin: `${addresses.join('\n')}\n`,
     timeoutMs: Math.max(0, budgetMs - KILL_GRACE_MS - REAP_MS),
     killGraceMs: KILL_GRACE_MS,
@@ -125,7 +130,7 @@ function run({ addresses, plan, budgetMs, signal, env }: FpingCall, args: readon
   })
 }
 
-const whole = (ms: number) => `${Math.max(10, Math.floor(ms))}`
+const formatWholeMs = (ms: number) => `${Math.max(10, Math.floor(ms))}`
 
 const isMissing = ({ end }: ChildOutcome) => end.kind === 'not-started' && end.code === 'ENOENT'
 
@@ -146,7 +151,7 @@ export function readSummary(stderr: string): Map<string, number> {
 }
 
 /** Parses lines of the form `ADDRESS is alive (0.04 ms)` and `ADDRESS is unreachable`, and ignores all others. */
-export function readStatements(stdout: string): { answeredMs: Map<string, number>; unanswered: Set<string> } {
+export function readStatusLines(stdout: string): { answeredMs: Map<string, number>; unanswered: Set<string> } {
   const answeredMs = new Map<string, number>()
   const unanswered = new Set<string>()
   for (let start = 0; start < stdout.length; ) {
@@ -179,7 +184,7 @@ function readUnsent(stderr: string): Map<string, string> {
  * Returns the reason why a run cannot be trusted, if any. fping exits with 0 if all hosts are alive, 1 if some are
  * unreachable, 2 if some were not found, 3 for invalid arguments, and 4 if a system call failed.
  */
-function distrustOf({ end, stderr, timedOut, aborted }: ChildOutcome, unanswered: number): string | undefined {
+function unreliableReason({ end, stderr, timedOut, aborted }: ChildOutcome, unanswered: number): string | undefined {
   if (aborted) return 'the round was aborted'
   if (timedOut) return 'fping hung and was killed'
   if (end.kind === 'not-started') return end.sentence

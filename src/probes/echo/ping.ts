@@ -1,11 +1,11 @@
 import { runChild } from '../../process/run-child.ts'
-import { atOnce } from '../socket/round.ts'
+import { requiredConcurrency } from '../socket/round.ts'
 import { firstLine } from './fping.ts'
 import { type EchoReport, isUnreachable } from './report.ts'
 
 /** One process per address costs about fifty times as much as fping, which is only acceptable for a small site. */
-export const MAX_BY_PING = 64
-const USUALLY_AT_ONCE = 16
+export const MAX_PING_TARGETS = 64
+const DEFAULT_PING_CONCURRENCY = 16
 /** The time allowed for each process to start and exit. */
 const PROCESS_MS = 300
 
@@ -22,7 +22,7 @@ export async function runPings(
 ): Promise<EchoReport | 'missing'> {
   const seconds = Math.max(1, Math.ceil(timeoutMs / 1000))
   const fitting = Math.min(seconds, Math.floor((budgetMs - PROCESS_MS) / 1000))
-  const report: Gathered = { answeredMs: new Map(), unanswered: new Set(), unsent: new Map(), missing: false }
+  const report: PingResults = { answeredMs: new Map(), unanswered: new Set(), unsent: new Map(), missing: false }
   if (fitting < seconds / 2) {
     return { ...report, distrust: 'the check interval is too short for ping; install fping', waitedMs: 0 }
   }
@@ -33,12 +33,14 @@ export async function runPings(
       await pingOne(address, fitting, eachMs, signal, env, report)
     }
   }
-  await Promise.all(Array.from({ length: atOnce(addresses.length, eachMs, budgetMs, USUALLY_AT_ONCE) }, worker))
+  await Promise.all(
+    Array.from({ length: requiredConcurrency(addresses.length, eachMs, budgetMs, DEFAULT_PING_CONCURRENCY) }, worker),
+  )
   if (report.missing) return 'missing'
   return { ...report, distrust: signal.aborted ? 'the round was aborted' : undefined, waitedMs: fitting * 1000 }
 }
 
-type Gathered = {
+type PingResults = {
   readonly answeredMs: Map<string, number>
   readonly unanswered: Set<string>
   readonly unsent: Map<string, string>
@@ -51,7 +53,7 @@ async function pingOne(
   timeoutMs: number,
   signal: AbortSignal,
   env: Readonly<Record<string, string>>,
-  report: Gathered,
+  report: PingResults,
 ): Promise<void> {
   const args = ['-n', '-q', '-c', '1', '-w', `${seconds}`, address]
   const child = await runChild({ command: 'ping', args, timeoutMs, killGraceMs: 50, reapMs: 100, signal, env })

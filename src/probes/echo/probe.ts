@@ -4,8 +4,8 @@ import type { ProbeDeps } from '../deps.ts'
 import type { IcmpSettings } from '../icmp.ts'
 import { createResolver, type Resolve, type Resolved } from '../resolve.ts'
 import { fpingRound } from './fping.ts'
-import { MAX_BY_PING, runPings } from './ping.ts'
-import { CANARIES, type EchoAnswer, type EchoReport, isCanary, judgeEcho, nothingKnown } from './report.ts'
+import { MAX_PING_TARGETS, runPings } from './ping.ts'
+import { CANARIES, type EchoAnswer, type EchoReport, inconclusiveReport, isCanary, judgeEcho } from './report.ts'
 
 /** The part of the deadline that is reserved for processing the results. */
 const SLACK_MS = 100
@@ -18,7 +18,7 @@ export class IcmpProbe implements Probe<IcmpSettings> {
    * True if fping got no reply even from the loopback address, while ping works. Without raw socket privileges, as in a
    * container, fping may fail to run or (in version 5.1) receive nothing.
    */
-  #fpingIsDeaf = false
+  #fpingGetsNoReplies = false
   readonly #resolve: Resolve
   readonly #env: Readonly<Record<string, string>>
 
@@ -75,14 +75,14 @@ export class IcmpProbe implements Probe<IcmpSettings> {
       timeoutMs = Math.max(timeoutMs, settings.timeout)
       retries = Math.max(retries, settings.retries)
     }
-    const report = this.#fpingIsDeaf
+    const report = this.#fpingGetsNoReplies
       ? 'deaf'
       : await fpingRound({ addresses, timeoutMs, retries, endsMs, signal, env: this.#env })
     if (typeof report === 'object' && report.answeredMs.size > 0) return judgeEcho(report)
     const isThere = report !== 'missing'
     const pinged = await this.#pings(isThere, addresses, timeoutMs, endsMs, signal)
     const pingHears = pinged.answeredMs.size > 0
-    this.#fpingIsDeaf = isThere && pingHears
+    this.#fpingGetsNoReplies = isThere && pingHears
     return judgeEcho(pingHears || typeof report !== 'object' ? pinged : report)
   }
 
@@ -93,19 +93,21 @@ export class IcmpProbe implements Probe<IcmpSettings> {
     endsMs: number,
     signal: AbortSignal,
   ): Promise<EchoReport> {
-    if (addresses.filter((address) => !isCanary(address)).length > MAX_BY_PING) {
-      return nothingKnown(
-        fpingIsThere ? DEAF : `fping is not installed; install it to ping more than ${MAX_BY_PING} targets`,
+    if (addresses.filter((address) => !isCanary(address)).length > MAX_PING_TARGETS) {
+      return inconclusiveReport(
+        fpingIsThere
+          ? FPING_NO_REPLIES
+          : `fping is not installed; install it to ping more than ${MAX_PING_TARGETS} targets`,
       )
     }
     const report = await runPings(addresses, timeoutMs, endsMs - performance.now(), signal, this.#env)
     if (report !== 'missing') return report
-    return nothingKnown(fpingIsThere ? DEAF : 'neither fping nor ping is installed')
+    return inconclusiveReport(fpingIsThere ? FPING_NO_REPLIES : 'neither fping nor ping is installed')
   }
 }
 
 /** The error for an fping that receives nothing when ping cannot replace it. */
-const DEAF = 'fping receives no replies; give it the capability NET_RAW'
+const FPING_NO_REPLIES = 'fping receives no replies; give it the capability NET_RAW'
 
 /**
  * Puts the loopback addresses first, so that they are pinged even if not all addresses fit. `::1` is only added for

@@ -55,7 +55,7 @@ export function judgeEcho(report: EchoReport): (address: string) => EchoAnswer {
 }
 
 /** Returns the report of a round in which no address could be pinged. */
-export function nothingKnown(distrust: string): EchoReport {
+export function inconclusiveReport(distrust: string): EchoReport {
   return { answeredMs: new Map(), unanswered: new Set(), unsent: new Map(), distrust, waitedMs: 0 }
 }
 

@@ -67,7 +67,7 @@ export function withCanary<Settings>(probe: Probe<Settings>, canary: Canary): Pr
         canary.ask(Math.min(MAX_MS, deadlineMs), signal),
         probe.round(targets, deadlineMs, signal),
       ])
-      return trouble === undefined ? answers : answers.map((answer) => withoutSilence(answer, trouble))
+      return trouble === undefined ? answers : answers.map((answer) => discountMissingReply(answer, trouble))
     },
     async close() {
       await Promise.all([probe.close(), canary.close()])
@@ -75,7 +75,7 @@ export function withCanary<Settings>(probe: Probe<Settings>, canary: Canary): Pr
   }
 }
 
-function withoutSilence(answer: ProbeAnswer, trouble: string): ProbeAnswer {
+function discountMissingReply(answer: ProbeAnswer, trouble: string): ProbeAnswer {
   if (answer.says !== 'silence') return answer
   const detail = `the watchdog's own connection test failed, so the result is unknown: ${trouble}`
   return { ...answer, says: 'probe-broken', proves: 'none', detail }

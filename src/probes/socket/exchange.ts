@@ -3,7 +3,7 @@ import type { connect as connectTls, TLSSocket } from 'node:tls'
 import { formatDuration } from '../../config/values.ts'
 import type { ProbeAnswer } from '../../ports/probe.ts'
 import type { Pin } from '../../tls/pinning.ts'
-import { quote, type Reading } from './reading.ts'
+import { quote, type ResponseCheck } from './reading.ts'
 
 export type SocketAnswer = Omit<ProbeAnswer, 'id'>
 
@@ -18,7 +18,7 @@ export type Exchange = {
   /** The data to send once the connection is established. */
   readonly request?: string
   /** Interprets the response. Without it, the probe only checks that the connection is accepted. */
-  readonly read?: (bytes: Buffer) => Reading | undefined
+  readonly read?: (bytes: Buffer) => ResponseCheck | undefined
 }
 
 /** This is more than any status line or banner needs. */
@@ -83,17 +83,17 @@ class RunningExchange {
     this.#conclude = conclude
     // If the event loop was blocked, replies may be waiting unread in the kernel. They are read before the timeout is
     // reported.
-    this.#timer = setTimeout(() => setImmediate(() => this.#late()), request.timeoutMs)
+    this.#timer = setTimeout(() => setImmediate(() => this.#onTimeout()), request.timeoutMs)
   }
 
   listen(): void {
     const socket = this.#socket
     socket.on('connect', () => {
       this.#accepted = true
-      if (!this.#request.tls) this.#speak()
+      if (!this.#request.tls) this.#sendRequest()
     })
     if (this.#request.tls) socket.on('secureConnect', () => this.#checkPin(socket as TLSSocket))
-    socket.on('data', (chunk: Buffer) => this.#take(chunk))
+    socket.on('data', (chunk: Buffer) => this.#onData(chunk))
     socket.on('end', () => this.#closed())
     socket.on('close', () => this.#closed())
     socket.on('error', (error: NodeJS.ErrnoException) => this.#failed(error))
@@ -104,33 +104,33 @@ class RunningExchange {
   #checkPin(socket: TLSSocket): void {
     this.#secured = true
     const refusal = this.#request.tls?.pin.refusal(socket)
-    if (refusal === undefined) this.#speak()
-    else this.#kernel(refusal)
+    if (refusal === undefined) this.#sendRequest()
+    else this.#reportKernelAlive(refusal)
   }
 
-  #speak(): void {
+  #sendRequest(): void {
     if (this.#done) return
-    if (!this.#request.read) this.#kernel('connection accepted')
+    if (!this.#request.read) this.#reportKernelAlive('connection accepted')
     else if (this.#request.request !== undefined) this.#socket.write(this.#request.request)
   }
 
-  #take(chunk: Buffer): void {
+  #onData(chunk: Buffer): void {
     if (this.#done) return
     const bytes = this.#bytes === undefined ? chunk : Buffer.concat([this.#bytes, chunk])
     this.#bytes = bytes
     const reading = this.#request.read?.(bytes)
     if (reading?.ok) this.#end({ says: 'life', proves: 'userland', detail: reading.detail })
-    else if (reading) this.#kernel(reading.detail)
-    else if (bytes.length >= MAX_READ_BYTES) this.#kernel(`unexpected answer ${quote(bytes)}`)
+    else if (reading) this.#reportKernelAlive(reading.detail)
+    else if (bytes.length >= MAX_READ_BYTES) this.#reportKernelAlive(`unexpected answer ${quote(bytes)}`)
   }
 
   #failed(error: NodeJS.ErrnoException): void {
     const code = error.code ?? 'UNKNOWN'
     if (this.#accepted) {
       const during = this.#request.tls && !this.#secured ? 'the TLS handshake' : 'the connection'
-      this.#kernel(`it accepted the connection, then ${during} failed (${code})`)
-    } else if (code === 'ECONNREFUSED') this.#kernel('connection refused')
-    else if (code === 'ECONNRESET') this.#kernel('connection reset')
+      this.#reportKernelAlive(`it accepted the connection, then ${during} failed (${code})`)
+    } else if (code === 'ECONNREFUSED') this.#reportKernelAlive('connection refused')
+    else if (code === 'ECONNRESET') this.#reportKernelAlive('connection reset')
     else if (UNREACHABLE.has(code)) this.#end({ says: 'silence', proves: 'none', detail: `unreachable (${code})` })
     else this.#end({ says: 'probe-broken', proves: 'none', detail: `could not connect from here (${code})` })
   }
@@ -138,18 +138,18 @@ class RunningExchange {
   #closed(): void {
     // If the connection was never accepted, an error event has already reported the cause.
     if (!this.#accepted) return
-    if (this.#bytes) this.#kernel(`it sent only ${quote(this.#bytes)} and closed the connection`)
-    else this.#kernel('it accepted the connection and closed it without an answer')
+    if (this.#bytes) this.#reportKernelAlive(`it sent only ${quote(this.#bytes)} and closed the connection`)
+    else this.#reportKernelAlive('it accepted the connection and closed it without an answer')
   }
 
-  #late(): void {
+  #onTimeout(): void {
     const after = formatDuration(Math.round(this.#request.timeoutMs))
     if (!this.#accepted) this.#end({ says: 'silence', proves: 'none', detail: `no answer in ${after}` })
-    else if (this.#bytes) this.#kernel(`it sent only ${quote(this.#bytes)} in ${after}`)
-    else this.#kernel(`it accepted the connection but sent nothing in ${after}`)
+    else if (this.#bytes) this.#reportKernelAlive(`it sent only ${quote(this.#bytes)} in ${after}`)
+    else this.#reportKernelAlive(`it accepted the connection but sent nothing in ${after}`)
   }
 
-  #kernel(detail: string): void {
+  #reportKernelAlive(detail: string): void {
     this.#end({ says: 'life', proves: 'kernel', detail })
   }
 

@@ -2,13 +2,13 @@ import type { Probe } from '../../ports/probe.ts'
 import type { ProbeDeps } from '../deps.ts'
 import { createResolver } from '../resolve.ts'
 import { loopbackCanary, withCanary } from './canary.ts'
-import { type Ask, socketRound } from './round.ts'
+import { type ProbeFunction, socketRound } from './round.ts'
 
 /** Creates a probe that opens one connection per target and runs the loopback self-test in each round. */
 export function socketProbe<Settings extends { readonly timeout: number }>(
   kind: string,
   { resolve = createResolver(), openCanary = loopbackCanary }: ProbeDeps = {},
-  ask: Ask<Settings>,
+  ask: ProbeFunction<Settings>,
 ): Probe<Settings> {
   const probe: Probe<Settings> = {
     kind,

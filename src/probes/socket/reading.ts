@@ -5,7 +5,7 @@ import { z } from 'zod'
  * The interpretation of the bytes received so far. `ok` means that they are the expected response. A reader returns
  * undefined if it needs more bytes.
  */
-export type Reading = { readonly ok: boolean; readonly detail: string }
+export type ResponseCheck = { readonly ok: boolean; readonly detail: string }
 
 /** Formats untrusted bytes as a short, printable quotation for a message. */
 export function quote(bytes: Buffer): string {
@@ -37,7 +37,7 @@ export function httpRequest(address: string, port: number, requestPath: string):
  * Accepts a complete status line with any status code and rejects anything that is not HTTP. Returns undefined if the
  * line is still incomplete.
  */
-export function readStatusLine(bytes: Buffer): Reading | undefined {
+export function readStatusLine(bytes: Buffer): ResponseCheck | undefined {
   const end = bytes.indexOf(0x0a)
   if (end === -1 && bytes.length < MAX_LINE_BYTES) {
     return mayBecomeHttp(bytes) ? undefined : { ok: false, detail: `not HTTP: ${quote(bytes)}` }

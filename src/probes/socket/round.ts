@@ -3,7 +3,7 @@ import type { ProbeAnswer, ProbeTarget } from '../../ports/probe.ts'
 import type { Resolve } from '../resolve.ts'
 import type { SocketAnswer } from './exchange.ts'
 
-export type Ask<Settings> = (
+export type ProbeFunction<Settings> = (
   target: ProbeTarget<Settings>,
   address: string,
   timeoutMs: number,
@@ -14,7 +14,7 @@ export type Ask<Settings> = (
  * This concurrency is enough for responsive hosts, and so few handshakes use little memory and do not block the event
  * loop.
  */
-const USUALLY_AT_ONCE = 32
+const DEFAULT_CONCURRENCY = 32
 /** The part of the deadline that is reserved for processing the results. */
 const SLACK_MS = 100
 
@@ -22,7 +22,12 @@ const SLACK_MS = 100
  * Returns the concurrency needed to probe `count` targets within `leftMs`, even if each one takes its full `timeoutMs`.
  * The result is at least `usually`, unless there are fewer targets.
  */
-export function atOnce(count: number, timeoutMs: number, leftMs: number, usually = USUALLY_AT_ONCE): number {
+export function requiredConcurrency(
+  count: number,
+  timeoutMs: number,
+  leftMs: number,
+  usually = DEFAULT_CONCURRENCY,
+): number {
   const waves = Math.max(1, Math.floor(leftMs / timeoutMs))
   return Math.min(count, Math.max(usually, Math.ceil(count / waves)))
 }
@@ -37,7 +42,7 @@ export async function socketRound<Settings extends { readonly timeout: number }>
   deadlineMs: number,
   signal: AbortSignal,
   resolve: Resolve,
-  ask: Ask<Settings>,
+  ask: ProbeFunction<Settings>,
 ): Promise<ProbeAnswer[]> {
   const endsMs = performance.now() + deadlineMs - SLACK_MS
   const longestMs = targets.reduce((longest, { settings }) => Math.max(longest, settings.timeout), 1)
@@ -46,7 +51,7 @@ export async function socketRound<Settings extends { readonly timeout: number }>
   let next = 0
   const worker = async () => {
     for (let target = targets[next++]; target !== undefined; target = targets[next++]) {
-      answers.push({ id: target.id, ...(await askOne(target, endsMs, signal, resolve, ask)) })
+      answers.push({ id: target.id, ...(await probeOne(target, endsMs, signal, resolve, ask)) })
     }
   }
   const widenTo = (count: number) => {
@@ -62,11 +67,12 @@ export async function socketRound<Settings extends { readonly timeout: number }>
     before += asked
     const paceMs = asked === 0 ? Number.POSITIVE_INFINITY : (left / asked) * lookEveryMs
     // There must always be enough time left for one batch of hanging hosts after the responsive ones.
-    if (left > 0 && paceMs > leftMs - longestMs) widenTo(workers.length + atOnce(left, longestMs, leftMs, 0))
+    if (left > 0 && paceMs > leftMs - longestMs)
+      widenTo(workers.length + requiredConcurrency(left, longestMs, leftMs, 0))
   }
   // If two full timeouts fit, a quarter of one can be spent measuring the rate. Otherwise all targets are probed at
   // once.
-  widenTo(deadlineMs - SLACK_MS < 2 * longestMs ? targets.length : Math.min(targets.length, USUALLY_AT_ONCE))
+  widenTo(deadlineMs - SLACK_MS < 2 * longestMs ? targets.length : Math.min(targets.length, DEFAULT_CONCURRENCY))
   const timer = setInterval(widen, lookEveryMs)
   try {
     // The loop repeats if more workers were started in the meantime.
@@ -77,12 +83,12 @@ export async function socketRound<Settings extends { readonly timeout: number }>
   return answers
 }
 
-async function askOne<Settings extends { readonly timeout: number }>(
+async function probeOne<Settings extends { readonly timeout: number }>(
   target: ProbeTarget<Settings>,
   endsMs: number,
   signal: AbortSignal,
   resolve: Resolve,
-  ask: Ask<Settings>,
+  ask: ProbeFunction<Settings>,
 ): Promise<SocketAnswer> {
   const startedMs = performance.now()
   const giveUpMs = Math.min(startedMs + target.settings.timeout, endsMs)

@@ -4,7 +4,7 @@ import type { Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import type { ApiFailure } from '../../core/cluster/types.ts'
 import type { Failure } from '../../core/result.ts'
-import { type Broken, type Received, exchange as send } from '../../http-client/exchange.ts'
+import { type ExchangeError, type ExchangeResponse, exchange as send } from '../../http-client/exchange.ts'
 import { loadPin, type Pin, type Pinning } from '../../tls/pinning.ts'
 
 export type Exchange = {
@@ -27,7 +27,7 @@ type BodyLimit = {
   readonly onOverflow: 'fail' | 'keep-end'
 }
 
-export type RawAnswer = {
+export type RawResponse = {
   readonly ok: true
   readonly status: number
   readonly reason: string
@@ -52,8 +52,8 @@ export type ExchangeFailure = Failure<{
  */
 const IDLE_MS = 4_000
 const MAX_SOCKETS = 8
-const READS_TIMES = 16
-const SELF_MADE = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_TO_GET_ISSUER)/
+const READ_LIMIT_FACTOR = 16
+const SELF_SIGNED_ERRORS = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_TO_GET_ISSUER)/
 
 /**
  * An HTTPS client for one endpoint that reuses connections. Each new connection is checked against the pinned
@@ -76,28 +76,28 @@ export class Connection {
     this.#agent.destroy()
   }
 
-  async exchange(exchange: Exchange): Promise<RawAnswer | ExchangeFailure> {
+  async exchange(exchange: Exchange): Promise<RawResponse | ExchangeFailure> {
     if (this.#tls !== undefined && this.#pin === undefined) {
       const loaded = loadPin(this.#tls)
       if (!loaded.ok) return failure('tls', `cannot be checked: ${loaded.sentence}`, false)
       this.#pin = loaded.pin
     }
     const kept = exchange.method === 'GET'
-    const first = await this.#once(exchange, kept)
+    const first = await this.#sendOnce(exchange, kept)
     // If the server had already closed the reused connection, the request is retried once on a new one.
-    const end = !first.ok && first.stale ? await this.#once(exchange, false) : first
-    if (end.ok) return answerOf(end)
+    const end = !first.ok && first.stale ? await this.#sendOnce(exchange, false) : first
+    if (end.ok) return toRawResponse(end)
     const failed = failureOf(end, exchange.limit, this.#tls)
     // The pin is loaded again next time, because the CA file may have been replaced.
     if (failed.code === 'tls') this.#pin = undefined
     return failed
   }
 
-  #once(exchange: Exchange, kept: boolean): Promise<Received | Broken> {
+  #sendOnce(exchange: Exchange, kept: boolean): Promise<ExchangeResponse | ExchangeError> {
     const { target, body, signal, limit } = exchange
     const open = () => request(new URL(target, this.#base), this.#options(exchange, kept))
     const keepBytes = limit.onOverflow === 'keep-end' ? limit.maxBytes : undefined
-    return send(open, { body, signal, pin: this.#pin, decode: unpacked, maxBytes: maxBytesOf(limit), keepBytes })
+    return send(open, { body, signal, pin: this.#pin, decode: decompress, maxBytes: maxBytesOf(limit), keepBytes })
   }
 
   #options(exchange: Exchange, kept: boolean): RequestOptions {
@@ -121,10 +121,10 @@ export class Connection {
 }
 
 function maxBytesOf({ maxBytes, onOverflow }: BodyLimit): number {
-  return onOverflow === 'fail' ? maxBytes : maxBytes * READS_TIMES
+  return onOverflow === 'fail' ? maxBytes : maxBytes * READ_LIMIT_FACTOR
 }
 
-function answerOf({ incoming, ...body }: Received): RawAnswer {
+function toRawResponse({ incoming, ...body }: ExchangeResponse): RawResponse {
   const { statusCode = 0, statusMessage = '', headers } = incoming
   const contentType = headers['content-type'] ?? ''
   return { ...body, status: statusCode, reason: statusMessage, contentType, date: headers.date }
@@ -140,7 +140,7 @@ function newAgent(): Agent {
   })
 }
 
-function failureOf(broken: Broken, limit: BodyLimit, tls: Pinning | undefined): ExchangeFailure {
+function failureOf(broken: ExchangeError, limit: BodyLimit, tls: Pinning | undefined): ExchangeFailure {
   const { cause, detail, sent, wireBytes } = broken
   if (cause === 'aborted') return failure('aborted', 'had not replied when the call was cancelled', sent)
   if (cause === 'invalid')
@@ -155,7 +155,7 @@ function failureOf(broken: Broken, limit: BodyLimit, tls: Pinning | undefined): 
       false,
     )
   }
-  if (SELF_MADE.test(detail)) {
+  if (SELF_SIGNED_ERRORS.test(detail)) {
     const advice = 'Proxmox signs its own certificates, so pin its CA or its fingerprint in the tls setting'
     return failure('tls', `is not trusted: no known authority signed its certificate (${detail}); ${advice}`, false)
   }
@@ -171,6 +171,6 @@ function failure(code: ApiFailure, sentence: string, mayHaveArrived: boolean): E
   return { ok: false, code, sentence, mayHaveArrived }
 }
 
-function unpacked(incoming: IncomingMessage): Readable {
+function decompress(incoming: IncomingMessage): Readable {
   return /^(?:x-)?gzip$/i.test(incoming.headers['content-encoding'] ?? '') ? incoming.pipe(createGunzip()) : incoming
 }

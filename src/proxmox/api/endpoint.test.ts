@@ -5,18 +5,18 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
 import { closedPort } from '../../../test/sockets/listeners.ts'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import type { Pinning } from '../../tls/pinning.ts'
 import type { ProxmoxAuth } from '../settings.ts'
 import { PveServer, type Script } from '../testing/pve-server.ts'
 import { recordedStatus } from '../testing/recorded.ts'
 import { Endpoint } from './endpoint.ts'
-import { Slots } from './slots.ts'
+import { Semaphore } from './slots.ts'
 
 const key = selfSigned('pve1')
 const SECRET = '11111111-2222-3333-4444-555555555555'
-const TOKEN: ProxmoxAuth = { kind: 'token', id: 'watchdog@pve!eyes', secret: new Disclosed(SECRET) }
+const TOKEN: ProxmoxAuth = { kind: 'token', id: 'watchdog@pve!eyes', secret: new InMemorySecret(SECRET) }
 const STATUS = { method: 'GET', path: '/cluster/status' } as const
 const FOR = { section: 'status' }
 
@@ -35,7 +35,7 @@ type Options = { readonly auth?: ProxmoxAuth; readonly tls?: Pinning | 'usual'; 
 
 function endpointAt(url: string, options: Options = {}): Endpoint {
   const { auth = TOKEN, tls = { verify: false }, clock = new ManualClock() } = options
-  const parts = { clock, auth, timeoutMs: 10_000, overall: new Slots(4) }
+  const parts = { clock, auth, timeoutMs: 10_000, overall: new Semaphore(4) }
   const endpoint = new Endpoint({ url }, tls === 'usual' ? parts : { ...parts, tls })
   open.push(endpoint)
   return endpoint
@@ -63,7 +63,7 @@ describe('a call', () => {
 
   test('a token secret may include the token ID as a prefix', async () => {
     const server = await serving(() => ({ data: [] }))
-    const auth: ProxmoxAuth = { ...TOKEN, secret: new Disclosed(`watchdog@pve!eyes=${SECRET}`) }
+    const auth: ProxmoxAuth = { ...TOKEN, secret: new InMemorySecret(`watchdog@pve!eyes=${SECRET}`) }
     await endpointAt(server.url, { auth }).call(STATUS, FOR)
     expect(server.asked[0]?.headers.authorization).toBe(`PVEAPIToken=watchdog@pve!eyes=${SECRET}`)
   })

@@ -1,17 +1,17 @@
 import type { ApiFailure } from '../../core/cluster/types.ts'
 import { isRecord, parseJson } from '../../core/json.ts'
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import type { Failure, Result } from '../../core/result.ts'
 import type { At } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { CallStat } from '../../ports/cluster.ts'
 import type { Pinning } from '../../tls/pinning.ts'
 import type { ProxmoxAuth, ProxmoxEndpoint } from '../settings.ts'
-import { Connection, type RawAnswer } from './connection.ts'
-import { type Identity, type NoHeaders, TicketSession, Token } from './identity.ts'
-import { refusalOf, tidy } from './refusals.ts'
-import { type ApiRequest, spoken, written } from './request.ts'
-import { Slots } from './slots.ts'
+import { Connection, type RawResponse } from './connection.ts'
+import { type Authenticator, type AuthFailure, TicketSession, TokenAuthenticator } from './identity.ts'
+import { refusalOf, sanitizeText } from './refusals.ts'
+import { type ApiRequest, encodeRequest, formatApiRequest } from './request.ts'
+import { Semaphore } from './slots.ts'
 
 export type CallOptions = {
   /** The label under which the call is counted in the statistics. */
@@ -22,7 +22,7 @@ export type CallOptions = {
   readonly timeoutFactor?: number
 }
 
-export type ApiAnswer = {
+export type ApiResponse = {
   readonly data: unknown
   /** The time at which the response arrived. */
   readonly at: At
@@ -30,7 +30,7 @@ export type ApiAnswer = {
   readonly clockS?: number
   readonly clockOursS: number
 }
-export type TextAnswer = Omit<ApiAnswer, 'data'> & { readonly text: string; readonly droppedBytes: number }
+export type TextResponse = Omit<ApiResponse, 'data'> & { readonly text: string; readonly droppedBytes: number }
 
 export type CallFailure = Failure<{
   code: ApiFailure
@@ -46,12 +46,12 @@ export type EndpointParts = {
   readonly tls?: Pinning
   readonly timeoutMs: number
   /** The concurrency limit that all endpoints of a cluster share. */
-  readonly overall: Slots
+  readonly overall: Semaphore
 }
 
 const MAX_BYTES = 8 * 1024 * 1024
 /** Each endpoint allows one call for each of the three polling lanes, plus one on-demand call. */
-const CALLS_AT_ONCE = 4
+const MAX_CONCURRENT_CALLS = 4
 
 /** A client for the API of one node. Network and server errors are returned as values and never thrown. */
 export class Endpoint {
@@ -59,10 +59,10 @@ export class Endpoint {
   readonly name: string
   readonly #parts: EndpointParts
   readonly #connection: Connection | undefined
-  readonly #identity: Identity
+  readonly #identity: Authenticator
   readonly #stats: CallStats
-  readonly #veiled = (text: string) => this.#identity.redact(text)
-  readonly #slots = new Slots(CALLS_AT_ONCE)
+  readonly #redact = (text: string) => this.#identity.redact(text)
+  readonly #slots = new Semaphore(MAX_CONCURRENT_CALLS)
   readonly #closing = new AbortController()
   #node: string | undefined
 
@@ -72,7 +72,7 @@ export class Endpoint {
     this.name = url === null || url.origin === 'null' ? settings.url : url.origin
     this.#parts = parts
     this.#connection = url?.protocol === 'https:' ? new Connection(new URL(url.origin), tls) : undefined
-    this.#identity = parts.auth.kind === 'token' ? new Token(parts.auth) : new TicketSession(parts.auth)
+    this.#identity = parts.auth.kind === 'token' ? new TokenAuthenticator(parts.auth) : new TicketSession(parts.auth)
     this.#stats = new CallStats(this.name)
   }
 
@@ -90,12 +90,12 @@ export class Endpoint {
     this.#connection?.close()
   }
 
-  async call(request: ApiRequest, options: CallOptions): Promise<CallOutcome<ApiAnswer>> {
+  async call(request: ApiRequest, options: CallOptions): Promise<CallOutcome<ApiResponse>> {
     const answer = await this.callText(request, options, 'fail')
     if (!answer.ok) return answer
     const { text, droppedBytes: _, ...times } = answer.value
     const body = parseJson(text)
-    if (body === undefined) return this.#failed(request, 'malformed-answer', notJson(text), true)
+    if (body === undefined) return this.#failed(request, 'malformed-answer', describeInvalidJson(text), true)
     if (!isRecord(body) || !('data' in body)) {
       return this.#failed(request, 'malformed-answer', 'returned JSON that is not from the Proxmox API', true)
     }
@@ -107,7 +107,7 @@ export class Endpoint {
     request: ApiRequest,
     options: CallOptions,
     onOverflow: 'fail' | 'keep-end',
-  ): Promise<CallOutcome<TextAnswer>> {
+  ): Promise<CallOutcome<TextResponse>> {
     const { clock, timeoutMs, overall } = this.#parts
     const deadline = new Deadline(clock, timeoutMs * (options.timeoutFactor ?? 1), [
       this.#closing.signal,
@@ -118,7 +118,7 @@ export class Endpoint {
       try {
         if (!(await overall.take(deadline.signal))) return this.#ended(request, deadline, false)
         try {
-          return await this.#authorized(request, options, onOverflow, deadline)
+          return await this.#sendAuthenticated(request, options, onOverflow, deadline)
         } finally {
           overall.release()
         }
@@ -130,12 +130,12 @@ export class Endpoint {
     }
   }
 
-  async #authorized(
+  async #sendAuthenticated(
     request: ApiRequest,
     options: CallOptions,
     onOverflow: 'fail' | 'keep-end',
     deadline: Deadline,
-  ): Promise<CallOutcome<TextAnswer>> {
+  ): Promise<CallOutcome<TextResponse>> {
     const login = {
       clock: this.#parts.clock,
       post: (params: Readonly<Record<string, string>>) => this.#logIn(params, deadline),
@@ -148,14 +148,14 @@ export class Endpoint {
       const sent = this.#parts.clock.now()
       const answer = await this.#exchange(request, shown.headers, limit, deadline)
       const at = this.#parts.clock.now()
-      const refusal = answer.ok && answer.status !== 200 ? refusalOf(answer, request.method, this.#veiled) : undefined
+      const refusal = answer.ok && answer.status !== 200 ? refusalOf(answer, request.method, this.#redact) : undefined
       const code = answer.ok ? refusal?.code : deadline.passed ? 'timeout' : answer.code
       this.#stats.count(options.section, at.monoMs - sent.monoMs, answer.ok ? answer.wireBytes : 0, code)
       if (!answer.ok) {
         if (deadline.signal.aborted) return this.#ended(request, deadline, answer.mayHaveArrived)
         return this.#failed(request, answer.code, answer.sentence, answer.mayHaveArrived)
       }
-      if (refusal === undefined) return { ok: true, value: timed(answer, sent, at) }
+      if (refusal === undefined) return { ok: true, value: withTimes(answer, sent, at) }
       // The client logs in again once, because the ticket may have expired or the cluster may have changed its key.
       if (refusal.code === 'unauthorized' && attempt === 1 && this.#identity.refused(shown.headers)) continue
       return this.#failed(request, refusal.code, refusal.sentence, mayHaveArrived(answer.status, refusal.code))
@@ -165,17 +165,17 @@ export class Endpoint {
   async #logIn(
     params: Readonly<Record<string, string>>,
     deadline: Deadline,
-  ): Promise<Result<{ data: unknown }, NoHeaders>> {
+  ): Promise<Result<{ data: unknown }, AuthFailure>> {
     const request = { method: 'POST', path: '/access/ticket', params } as const
     const answer = await this.#exchange(request, {}, { maxBytes: 65_536, onOverflow: 'fail' }, deadline)
-    const refusal = answer.ok && answer.status !== 200 ? refusalOf(answer, 'POST', this.#veiled) : undefined
+    const refusal = answer.ok && answer.status !== 200 ? refusalOf(answer, 'POST', this.#redact) : undefined
     this.#stats.count('login', 0, answer.ok ? answer.wireBytes : 0, answer.ok ? refusal?.code : answer.code)
     if (!answer.ok) return answer
     if (refusal !== undefined) return { ok: false, ...refusal }
     try {
       return { ok: true, data: (JSON.parse(answer.text) as { readonly data?: unknown }).data }
     } catch {
-      return { ok: false, code: 'malformed-answer', sentence: notJson(answer.text) }
+      return { ok: false, code: 'malformed-answer', sentence: describeInvalidJson(answer.text) }
     }
   }
 
@@ -189,7 +189,7 @@ export class Endpoint {
       const sentence = 'was not contacted: its address does not begin with https://'
       return { ok: false, code: 'tls', sentence, mayHaveArrived: false } as const
     }
-    const { target, body } = written(request)
+    const { target, body } = encodeRequest(request)
     return this.#connection.exchange({
       method: request.method,
       target,
@@ -203,7 +203,7 @@ export class Endpoint {
   #ended(request: ApiRequest, deadline: Deadline, mayHaveArrived: boolean): CallFailure {
     if (!deadline.passed)
       return this.#failed(request, 'aborted', 'had not replied when the call was cancelled', mayHaveArrived)
-    const sentence = `sent no complete reply in ${spell(deadline.ms)}`
+    const sentence = `sent no complete reply in ${durationText(deadline.ms)}`
     return this.#failed(request, 'timeout', sentence, mayHaveArrived)
   }
 
@@ -212,16 +212,16 @@ export class Endpoint {
     return {
       ok: false,
       code,
-      sentence: `${place} ${sentence} (${spoken(request)}).`,
+      sentence: `${place} ${sentence} (${formatApiRequest(request)}).`,
       at: this.#parts.clock.now(),
       mayHaveArrived,
     }
   }
 }
 
-const LONG_ON_ITS_WAY_MS = 2000
+const MAX_CLOCK_SAMPLE_MS = 2000
 
-function timed(answer: RawAnswer, sent: At, at: At): TextAnswer {
+function withTimes(answer: RawResponse, sent: At, at: At): TextResponse {
   const date = Date.parse(answer.date ?? '')
   return {
     text: answer.text,
@@ -229,7 +229,7 @@ function timed(answer: RawAnswer, sent: At, at: At): TextAnswer {
     at,
     // The header is truncated to whole seconds, so half a second is added. It is ignored after a slow response, because
     // it is then unknown when the node read its clock.
-    ...(Number.isNaN(date) || at.monoMs - sent.monoMs > LONG_ON_ITS_WAY_MS ? {} : { clockS: date / 1000 + 0.5 }),
+    ...(Number.isNaN(date) || at.monoMs - sent.monoMs > MAX_CLOCK_SAMPLE_MS ? {} : { clockS: date / 1000 + 0.5 }),
     clockOursS: (sent.wallMs + at.wallMs) / 2000,
   }
 }
@@ -242,16 +242,16 @@ function mayHaveArrived(status: number, code: ApiFailure): boolean {
   return status >= 500 && status !== 501 && status !== 595 && code !== 'no-quorum'
 }
 
-function notJson(text: string): string {
+function describeInvalidJson(text: string): string {
   if (/^\s*<(?:!doctype|html|\?xml)/i.test(text)) {
     return 'returned HTML instead of JSON: is this the address of the Proxmox API (port 8006)?'
   }
-  const beginning = tidy(text.slice(0, 60))
+  const beginning = sanitizeText(text.slice(0, 60))
   return beginning === '' ? 'returned an empty body instead of JSON' : 'returned invalid or incomplete JSON'
 }
 
 /** Sockets do not speed up with the lab's clock, so a call gets at least this much real time. */
-const REAL_MS = 1_000
+const MIN_REAL_TIMEOUT_MS = 1_000
 
 /** Provides a signal that aborts on timeout, or when any of the other signals aborts. */
 class Deadline {
@@ -270,7 +270,7 @@ class Deadline {
       if (other.aborted) this.#over.abort()
       other.addEventListener('abort', this.#abort, { once: true })
     }
-    const limitMs = Math.max(ms, Math.min(ms, REAL_MS) * clock.pace)
+    const limitMs = Math.max(ms, Math.min(ms, MIN_REAL_TIMEOUT_MS) * clock.pace)
     void clock.sleep(limitMs, this.#clock.signal).then(() => {
       if (this.#ended || this.#over.signal.aborted) return
       this.#passed = true
@@ -294,12 +294,17 @@ class Deadline {
   }
 }
 
-type Counted = { calls: number; bytes: number; errors: Partial<Record<ApiFailure, number>>; lastDurationMs: number }
+type SectionCounters = {
+  calls: number
+  bytes: number
+  errors: Partial<Record<ApiFailure, number>>
+  lastDurationMs: number
+}
 
 /** Counts the calls, bytes and errors of one endpoint by section. */
 class CallStats {
   readonly #endpoint: string
-  readonly #bySection = new Map<string, Counted>()
+  readonly #bySection = new Map<string, SectionCounters>()
 
   constructor(endpoint: string) {
     this.#endpoint = endpoint

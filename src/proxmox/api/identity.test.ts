@@ -1,16 +1,20 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
-import { Disclosed, Secret } from '../../config/secret.ts'
+import { InMemorySecret, Secret } from '../../config/secret.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import type { ProxmoxAuth } from '../settings.ts'
 import { PveServer, type Script } from '../testing/pve-server.ts'
 import { Endpoint } from './endpoint.ts'
-import { Slots } from './slots.ts'
+import { Semaphore } from './slots.ts'
 
 const key = selfSigned('pve1')
 const SECRET = '11111111-2222-3333-4444-555555555555'
-const TOKEN: ProxmoxAuth = { kind: 'token', id: 'watchdog@pve!eyes', secret: new Disclosed(SECRET) }
-const TICKET: ProxmoxAuth = { kind: 'ticket', username: 'watchdog@pve', password: new Disclosed('correct horse=;') }
+const TOKEN: ProxmoxAuth = { kind: 'token', id: 'watchdog@pve!eyes', secret: new InMemorySecret(SECRET) }
+const TICKET: ProxmoxAuth = {
+  kind: 'ticket',
+  username: 'watchdog@pve',
+  password: new InMemorySecret('correct horse=;'),
+}
 const STATUS = { method: 'GET', path: '/cluster/status' } as const
 const FOR = { section: 'status' }
 
@@ -28,7 +32,7 @@ async function serving(script: Script): Promise<PveServer> {
 type Options = { readonly auth: ProxmoxAuth; readonly clock?: ManualClock }
 
 function endpointAt(url: string, { auth, clock = new ManualClock() }: Options): Endpoint {
-  const parts = { clock, auth, tls: { verify: false }, timeoutMs: 10_000, overall: new Slots(4) } as const
+  const parts = { clock, auth, tls: { verify: false }, timeoutMs: 10_000, overall: new Semaphore(4) } as const
   const endpoint = new Endpoint({ url }, parts)
   open.push(endpoint)
   return endpoint
@@ -51,7 +55,7 @@ describe('the token', () => {
   })
 
   test('a call fails if the token secret is not valid in a header', async () => {
-    const { code } = await failing(() => ({ data: [] }), { auth: { ...TOKEN, secret: new Disclosed('a\nb') } })
+    const { code } = await failing(() => ({ data: [] }), { auth: { ...TOKEN, secret: new InMemorySecret('a\nb') } })
     expect(code).toBe('secret-missing')
   })
 

@@ -6,17 +6,17 @@ import type { ProxmoxAuth } from '../settings.ts'
 
 type Headers = Readonly<Record<string, string>>
 /** An authentication failure. Its message is meant to follow the name of the endpoint. */
-export type NoHeaders = CodedFailure<ApiFailure>
-type HeadersOutcome = Result<{ headers: Headers }, NoHeaders>
+export type AuthFailure = CodedFailure<ApiFailure>
+type HeadersOutcome = Result<{ headers: Headers }, AuthFailure>
 
 /** The means to send an unauthenticated `POST /access/ticket` to the endpoint. */
 type Login = {
-  readonly post: (params: Readonly<Record<string, string>>) => Promise<Result<{ data: unknown }, NoHeaders>>
+  readonly post: (params: Readonly<Record<string, string>>) => Promise<Result<{ data: unknown }, AuthFailure>>
   readonly clock: Clock
 }
 
 /** Authenticates the requests to one endpoint. */
-export interface Identity {
+export interface Authenticator {
   headers(method: 'GET' | 'POST' | 'PUT' | 'DELETE', login: Login): Promise<HeadersOutcome>
   /** Handles a 401 response to these headers, and reports whether a retry may succeed. */
   refused(headers: Headers): boolean
@@ -26,7 +26,7 @@ export interface Identity {
 
 export type Revealed = Result<{ value: string }, CodedFailure<'secret-missing'>>
 
-function revealed(secret: Revealable): Revealed {
+function revealSecret(secret: Revealable): Revealed {
   try {
     return { ok: true, value: secret.reveal() }
   } catch (error) {
@@ -35,7 +35,7 @@ function revealed(secret: Revealable): Revealed {
   }
 }
 
-function veil(text: string, secrets: readonly (string | undefined)[]): string {
+function redactSecrets(text: string, secrets: readonly (string | undefined)[]): string {
   return secrets.reduce<string>(
     (redacted, secret) => (secret === undefined || secret === '' ? redacted : redacted.replaceAll(secret, '***')),
     text,
@@ -46,9 +46,9 @@ function veil(text: string, secrets: readonly (string | undefined)[]): string {
  * Authenticates with an API token, which needs only one header even for writes. The secret is read for each call, so
  * that a rotated token takes effect.
  */
-export class Token implements Identity {
+export class TokenAuthenticator implements Authenticator {
   readonly #auth: Extract<ProxmoxAuth, { readonly kind: 'token' }>
-  #shown: string | undefined
+  #lastSecret: string | undefined
 
   constructor(auth: Extract<ProxmoxAuth, { readonly kind: 'token' }>) {
     this.#auth = auth
@@ -56,14 +56,14 @@ export class Token implements Identity {
 
   async headers(): Promise<HeadersOutcome> {
     const { id } = this.#auth
-    const secret = revealed(this.#auth.secret)
+    const secret = revealSecret(this.#auth.secret)
     if (!secret.ok) return secret
     const value = secret.value.startsWith(`${id}=`) ? secret.value.slice(id.length + 1) : secret.value
     if (!/^[\x21-\x7e]+$/.test(value)) {
       const sentence = 'was not contacted: the secret of the token is empty or contains invalid characters'
       return { ok: false, code: 'secret-missing', sentence }
     }
-    this.#shown = value
+    this.#lastSecret = value
     return { ok: true, headers: { authorization: `PVEAPIToken=${id}=${value}` } }
   }
 
@@ -72,7 +72,7 @@ export class Token implements Identity {
   }
 
   redact(text: string): string {
-    return veil(text, [this.#shown])
+    return redactSecrets(text, [this.#lastSecret])
   }
 }
 
@@ -85,11 +85,11 @@ type Ticket = { readonly value: string; readonly cookie: string; readonly csrf: 
  * Logs in with a user name and password every hour. It does not renew with the old ticket, because that would fail once
  * the node had been unreachable for two hours.
  */
-export class TicketSession implements Identity {
+export class TicketSession implements Authenticator {
   readonly #auth: Extract<ProxmoxAuth, { readonly kind: 'ticket' }>
   #ticket: Ticket | undefined
   #password: string | undefined
-  #pending: Promise<Ticket | NoHeaders> | undefined
+  #pending: Promise<Ticket | AuthFailure> | undefined
 
   constructor(auth: Extract<ProxmoxAuth, { readonly kind: 'ticket' }>) {
     this.#auth = auth
@@ -111,19 +111,19 @@ export class TicketSession implements Identity {
   }
 
   redact(text: string): string {
-    return veil(text, [this.#password, this.#ticket?.value, this.#ticket?.cookie, this.#ticket?.csrf])
+    return redactSecrets(text, [this.#password, this.#ticket?.value, this.#ticket?.cookie, this.#ticket?.csrf])
   }
 
   /** Logs in again. Concurrent calls share a single login. */
-  #renewed(login: Login): Promise<Ticket | NoHeaders> {
+  #renewed(login: Login): Promise<Ticket | AuthFailure> {
     this.#pending ??= this.#logIn(login).finally(() => {
       this.#pending = undefined
     })
     return this.#pending
   }
 
-  async #logIn({ post, clock }: Login): Promise<Ticket | NoHeaders> {
-    const password = revealed(this.#auth.password)
+  async #logIn({ post, clock }: Login): Promise<Ticket | AuthFailure> {
+    const password = revealSecret(this.#auth.password)
     if (!password.ok) return password
     this.#password = password.value
     const answer = await post({ username: this.#auth.username, password: password.value })

@@ -1,24 +1,24 @@
 import type { ApiFailure } from '../../core/cluster/types.ts'
 import { parseJsonObject } from '../../core/json.ts'
-import type { RawAnswer } from './connection.ts'
+import type { RawResponse } from './connection.ts'
 
 /** An error response. Its message is meant to follow the name of the endpoint. */
-export type Refusal = { readonly code: ApiFailure; readonly sentence: string }
+export type ErrorResponse = { readonly code: ApiFailure; readonly sentence: string }
 
-const MAX_WORDS = 300
+const MAX_MESSAGE_LENGTH = 300
 
 /**
  * Classifies a response other than 200. pveproxy puts the error text into the reason phrase and, in most versions, into
  * `message`. Parameter errors are in `errors`. Secrets are redacted from the text.
  */
 export function refusalOf(
-  answer: RawAnswer,
+  answer: RawResponse,
   method: 'GET' | 'POST' | 'PUT' | 'DELETE',
   redact: (text: string) => string,
-): Refusal {
+): ErrorResponse {
   const { status } = answer
   // Secrets are redacted before truncation, because a partial secret would no longer be recognized.
-  const words = tidy(redact(wordsOf(answer)))
+  const words = sanitizeText(redact(errorTextOf(answer)))
   if (status === 401) return refusal('unauthorized', 'does not accept the credentials', words)
   if (status === 403) return forbidden(words)
   if (status === 404 || status === 501) return refusal('not-supported', 'does not support this call', words)
@@ -37,14 +37,14 @@ export function refusalOf(
 }
 
 /** Parses `Permission check failed (/nodes/pve1, Sys.Modify)`, which may also list two privileges separated by `|`. */
-function forbidden(words: string): Refusal {
+function forbidden(words: string): ErrorResponse {
   const [, path, privileges] = /\((\/[^,)]*),\s*([A-Za-z.|, ]+)\)/.exec(words) ?? []
   if (path === undefined || privileges === undefined) return refusal('forbidden', 'does not permit the call', words)
   const needed = privileges.split(/[|,\s]+/).filter((each) => each !== '')
   return { code: 'forbidden', sentence: `does not permit the call: it needs ${needed.join(' or ')} on ${path}` }
 }
 
-function serverError(status: number, words: string, method: 'GET' | 'POST' | 'PUT' | 'DELETE'): Refusal {
+function serverError(status: number, words: string, method: 'GET' | 'POST' | 'PUT' | 'DELETE'): ErrorResponse {
   if (/no quorum|not quorate|cluster not ready/i.test(words)) {
     return refusal('no-quorum', 'has no quorum', words)
   }
@@ -62,11 +62,11 @@ function serverError(status: number, words: string, method: 'GET' | 'POST' | 'PU
   return refusal('server-error', `returned status ${status}`, words)
 }
 
-function refusal(code: ApiFailure, sentence: string, words: string): Refusal {
+function refusal(code: ApiFailure, sentence: string, words: string): ErrorResponse {
   return { code, sentence: words === '' ? sentence : `${sentence}: ${words}` }
 }
 
-function wordsOf({ reason, text }: RawAnswer): string {
+function errorTextOf({ reason, text }: RawResponse): string {
   const body = parseJsonObject(text)
   const message = typeof body?.message === 'string' ? body.message : reason
   const errors = body?.errors
@@ -78,7 +78,7 @@ function wordsOf({ reason, text }: RawAnswer): string {
 }
 
 /** Reduces untrusted text to a single line of limited length without control characters. */
-export function tidy(text: string): string {
+export function sanitizeText(text: string): string {
   const line = text.replace(/[\p{Cc}\s]+/gu, ' ').replace(/^[\s;]+|[\s;]+$/g, '')
-  return line.length > MAX_WORDS ? `${line.slice(0, MAX_WORDS)}...` : line
+  return line.length > MAX_MESSAGE_LENGTH ? `${line.slice(0, MAX_MESSAGE_LENGTH)}...` : line
 }

@@ -6,7 +6,7 @@ export type ApiRequest = {
   readonly params?: Readonly<Record<string, string | number | boolean | undefined>>
 }
 
-export type Written = {
+export type EncodedRequest = {
   /** The request path, including the query string of a GET. */
   readonly target: string
   /** The form body of a POST or PUT, which is empty if there are no parameters. */
@@ -19,7 +19,7 @@ const ROOT = '/api2/json'
  * Encodes a request. `=` and `;` are percent-encoded too, because cursors and UPIDs contain them and pveproxy splits
  * forms at both. Booleans are sent as 0 and 1.
  */
-export function written({ method, path, params = {} }: ApiRequest): Written {
+export function encodeRequest({ method, path, params = {} }: ApiRequest): EncodedRequest {
   const inPath = new Set<string>()
   const filled = path.replace(/\{([^}]+)\}/g, (_, name: string) => {
     inPath.add(name)
@@ -27,17 +27,17 @@ export function written({ method, path, params = {} }: ApiRequest): Written {
   })
   const form = Object.entries(params)
     .filter(([name, value]) => value !== undefined && !inPath.has(name))
-    .map(([name, value]) => `${encodeURIComponent(name)}=${encodeURIComponent(plain(value ?? ''))}`)
+    .map(([name, value]) => `${encodeURIComponent(name)}=${encodeURIComponent(formValue(value ?? ''))}`)
     .join('&')
   if (method === 'POST' || method === 'PUT') return { target: ROOT + filled, body: form }
   return { target: ROOT + filled + (form === '' ? '' : `?${form}`) }
 }
 
 /** Formats a request for error messages, such as `GET /nodes/pve1/status`. */
-export function spoken({ method, path, params = {} }: ApiRequest): string {
+export function formatApiRequest({ method, path, params = {} }: ApiRequest): string {
   return `${method} ${path.replace(/\{([^}]+)\}/g, (_, name: string) => String(params[name] ?? name))}`
 }
 
-function plain(value: string | number | boolean): string {
+function formValue(value: string | number | boolean): string {
   return typeof value === 'boolean' ? String(Number(value)) : String(value)
 }

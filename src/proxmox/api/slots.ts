@@ -1,5 +1,5 @@
 /** A semaphore that serves waiting callers in order of arrival. */
-export class Slots {
+export class Semaphore {
   readonly #max: number
   #taken = 0
   readonly #waiting = new Set<() => void>()

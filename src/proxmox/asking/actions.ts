@@ -1,12 +1,12 @@
-import { spell } from '../../core/phrase.ts'
+import { durationText } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
 import type { ActionOf, ClusterAction } from '../../core/state/features/cluster-actions.ts'
 import { elapsedMs } from '../../core/time.ts'
-import type { ApiOutcome, TaskEnd } from '../../ports/cluster.ts'
-import type { ActOutcome } from '../../ports/write-access.ts'
+import type { ApiOutcome, TaskOutcome } from '../../ports/cluster.ts'
+import type { ClusterActionOutcome } from '../../ports/write-access.ts'
 import type { ApiRequest } from '../api/request.ts'
 import { readTaskEnd } from '../reading/task-end.ts'
-import type { ClusterAsk } from './ask-cluster.ts'
+import type { ClusterClient } from './ask-cluster.ts'
 import { explainTask } from './questions.ts'
 
 /** The timeout for starting a guest. pvedaemon itself allows several minutes for a VM with much memory. */
@@ -17,8 +17,12 @@ const STOP_SLACK_MS = 60_000
 const MIGRATION_LIMIT_MS = 86_400_000
 
 /** Performs an action through the API, and waits for its task if it starts one. */
-export async function act(cluster: ClusterAsk, action: ClusterAction, signal?: AbortSignal): Promise<ActOutcome> {
-  const send = async (requests: readonly ApiRequest[], node?: string): Promise<ActOutcome> => {
+export async function act(
+  cluster: ClusterClient,
+  action: ClusterAction,
+  signal?: AbortSignal,
+): Promise<ClusterActionOutcome> {
+  const send = async (requests: readonly ApiRequest[], node?: string): Promise<ClusterActionOutcome> => {
     for (const request of requests) {
       const outcome = await write(cluster, node, request, signal)
       if (!outcome.ok) return outcome
@@ -55,7 +59,7 @@ export async function act(cluster: ClusterAsk, action: ClusterAction, signal?: A
  * feature came with pve-ha-manager 5.1.3, which 9.1 gets as an update, so it is detected by the `fencing` entry of the
  * HA status (PVE/API2/HA/Status.pm) instead of the release. If the HA status was not read, the call is simply tried.
  */
-function tooOldToDisarm(cluster: ClusterAsk): ActOutcome | undefined {
+function tooOldToDisarm(cluster: ClusterClient): ClusterActionOutcome | undefined {
   const old = Object.values(cluster.views().views).find(({ ha }) => ha?.value.armed === 'unknown')
   if (old === undefined) return undefined
   const has = old.version === undefined ? '' : ` (Proxmox VE ${old.version.value.version})`
@@ -75,19 +79,19 @@ function haRequests(action: ActionOf<'quiet-ha' | 'arm-ha'>): readonly ApiReques
 
 /** Starts or stops a guest and waits for the task. Starting a guest that is already running makes the task fail. */
 async function actOnGuest(
-  cluster: ClusterAsk,
+  cluster: ClusterClient,
   action: ActionOf<'start-guest' | 'stop-guest'>,
   signal?: AbortSignal,
-): Promise<ActOutcome> {
+): Promise<ClusterActionOutcome> {
   const { guest, node } = action
   const [, type, vmid] = /^(qemu|lxc)\/([1-9]\d{2,8})$/.exec(guest) ?? []
   if (type === undefined) return failure('not-found', `${guest} is not a guest ID such as qemu/100 or lxc/101.`)
-  const order: GuestOrder = (verb, more) => {
+  const order: GuestRequest = (verb, more) => {
     const request = post(`/nodes/{node}/${type}/{vmid}/status/${verb}`, { node, vmid: Number(vmid), ...more })
     return write(cluster, node, request, signal)
   }
   const isStart = action.do === 'start-guest'
-  const task = await (isStart ? order('start') : orderStop(order, action))
+  const task = await (isStart ? order('start') : requestStop(order, action))
   if (!task.ok) return task
   return waitForTask(cluster, String(task.value), isStart ? START_LIMIT_MS : action.timeoutMs + STOP_SLACK_MS, signal)
 }
@@ -97,10 +101,10 @@ async function actOnGuest(
  * `with-local-disks` too. The caller decides whether other disks may be copied.
  */
 async function migrate(
-  cluster: ClusterAsk,
+  cluster: ClusterClient,
   { guest, node, target, timeoutMs }: ActionOf<'migrate-guest'>,
   signal?: AbortSignal,
-): Promise<ActOutcome> {
+): Promise<ClusterActionOutcome> {
   const [type, vmid] = guest.split('/')
   const how =
     type === 'lxc' ? { restart: 1, timeout: Math.ceil(timeoutMs / 1_000) } : { online: 1, 'with-local-disks': 1 }
@@ -109,10 +113,10 @@ async function migrate(
   return task.ok ? waitForTask(cluster, String(task.value), MIGRATION_LIMIT_MS, signal) : task
 }
 
-type GuestOrder = (verb: 'start' | 'shutdown' | 'stop', more?: ApiRequest['params']) => Promise<ApiOutcome<unknown>>
+type GuestRequest = (verb: 'start' | 'shutdown' | 'stop', more?: ApiRequest['params']) => Promise<ApiOutcome<unknown>>
 
-async function orderStop(
-  order: GuestOrder,
+async function requestStop(
+  order: GuestRequest,
   { force, timeoutMs }: ActionOf<'stop-guest'>,
 ): Promise<ApiOutcome<unknown>> {
   if (force !== true) return order('shutdown', { timeout: Math.max(1, Math.round(timeoutMs / 1_000)), forceStop: 1 })
@@ -124,7 +128,7 @@ async function orderStop(
 
 /** Sends a write request, preferring the endpoint of `node`. */
 export async function write(
-  cluster: ClusterAsk,
+  cluster: ClusterClient,
   node: string | undefined,
   request: ApiRequest,
   signal?: AbortSignal,
@@ -142,8 +146,8 @@ function put(path: string, params: ApiRequest['params']): ApiRequest {
 }
 
 const TASK_PATH = '/nodes/{node}/tasks/{upid}/status'
-const EVERY_MS = 1_000
-const MAX_EVERY_MS = 5_000
+const TASK_POLL_MS = 1_000
+const MAX_TASK_POLL_MS = 5_000
 
 /**
  * Polls a task until it ends, first every second and then less often. Failed polls are retried, because the task
@@ -151,18 +155,18 @@ const MAX_EVERY_MS = 5_000
  * includes the reason from its log.
  */
 export async function waitForTask(
-  cluster: ClusterAsk,
+  cluster: ClusterClient,
   upid: string,
   limitMs: number,
   signal?: AbortSignal,
-): Promise<ApiOutcome<TaskEnd>> {
+): Promise<ApiOutcome<TaskOutcome>> {
   const node = upid.split(':')[1] ?? ''
   if (!upid.startsWith('UPID:') || node === '') {
     return failure('malformed-answer', 'The reply to the action is not a task ID (UPID:...).')
   }
   const began = cluster.clock.now()
   let last = ''
-  for (let pauseMs = EVERY_MS; ; pauseMs = Math.min(MAX_EVERY_MS, pauseMs * 1.5)) {
+  for (let pauseMs = TASK_POLL_MS; ; pauseMs = Math.min(MAX_TASK_POLL_MS, pauseMs * 1.5)) {
     const outcome = await cluster.ask('read', node, (endpoint) =>
       endpoint.call({ method: 'GET', path: TASK_PATH, params: { node, upid } }, { section: 'task-status', signal }),
     )
@@ -179,7 +183,7 @@ export async function waitForTask(
     if (elapsedMs(began, cluster.clock.now()) >= limitMs) {
       return failure(
         'timeout',
-        `The task ${upid} had not ended after ${spell(limitMs)} and may still be running.${last}`,
+        `The task ${upid} had not ended after ${durationText(limitMs)} and may still be running.${last}`,
       )
     }
     await cluster.clock.sleep(pauseMs, signal)

@@ -4,7 +4,7 @@ import type { ApiOutcome } from '../../ports/cluster.ts'
 import type { CallFailure, CallOutcome, Endpoint } from '../api/endpoint.ts'
 
 /** The access to a cluster that on-demand queries and actions need. */
-export type ClusterAsk = {
+export type ClusterClient = {
   readonly clock: Clock
   /**
    * Sends a call to the endpoint of `node` if there is one, and falls back to the others, preferring those with quorum.
@@ -20,7 +20,7 @@ export type ClusterAsk = {
 /**
  * These failures are worth retrying on another endpoint. Missing permissions and objects are the same on every node.
  */
-const ELSEWHERE: ReadonlySet<ApiFailure> = new Set([
+const FAILOVER_CODES: ReadonlySet<ApiFailure> = new Set([
   'unreachable',
   'timeout',
   'tls',
@@ -37,7 +37,7 @@ const MAX_TRIES = 3
  * Tries the endpoints in turn until one responds, each with its own timeout. A write is retried only if it certainly
  * did not arrive. If all fail, it returns the failure of the first, which is the preferred endpoint.
  */
-export async function askCluster<T>(
+export async function callWithFailover<T>(
   endpoints: readonly Endpoint[],
   kind: 'read' | 'write',
   call: (endpoint: Endpoint) => Promise<CallOutcome<T>>,
@@ -47,7 +47,7 @@ export async function askCluster<T>(
     const outcome = await call(endpoint)
     if (outcome.ok) return outcome
     first ??= outcome
-    if (!ELSEWHERE.has(outcome.code) || (kind === 'write' && outcome.mayHaveArrived)) return outcome
+    if (!FAILOVER_CODES.has(outcome.code) || (kind === 'write' && outcome.mayHaveArrived)) return outcome
   }
   return first
 }

@@ -1,13 +1,13 @@
 import { setTimeout } from 'node:timers/promises'
 import { afterEach, describe, expect, test } from 'vitest'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
-import { Disclosed } from '../../config/secret.ts'
+import { InMemorySecret } from '../../config/secret.ts'
 import type { ClusterAction } from '../../core/state/features/cluster-actions.ts'
 import { OLD_CEPH_FLAGS } from '../../core/ups/ha/ceph-flags.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import { pveNode } from '../testing/pve-node.ts'
-import { type Answer, type Asked, PveServer } from '../testing/pve-server.ts'
+import { PveServer, type ReceivedRequest, type ScriptedResponse } from '../testing/pve-server.ts'
 import { watchCluster } from '../watch.ts'
 
 const key = selfSigned('pve')
@@ -18,7 +18,7 @@ afterEach(async () => {
   expect(servers.flatMap(({ violations }) => violations)).toEqual([])
 })
 
-type Change = (node: string, asked: Asked) => Answer | undefined
+type Change = (node: string, asked: ReceivedRequest) => ScriptedResponse | undefined
 
 /** Starts watching pve1 and pve2, and waits until both have responded. */
 async function cluster(change: Change = () => undefined) {
@@ -37,7 +37,7 @@ async function cluster(change: Change = () => undefined) {
     {
       cluster: 'home',
       endpoints: servers.map(({ url }) => ({ url })),
-      auth: { kind: 'token', id: 'watchdog@pve!eyes', secret: new Disclosed('x') },
+      auth: { kind: 'token', id: 'watchdog@pve!eyes', secret: new InMemorySecret('x') },
       tls: { verify: false },
       pollMs: 15_000,
       timeoutMs: 10_000,
@@ -181,7 +181,10 @@ test('the privileges of the token are returned by path', async () => {
 
 describe('starting a guest', () => {
   const UPID = 'UPID:pve1:000000E0:0004B660:6B009485:qmstart:100:watchdog@pve!eyes:'
-  const start = (ends: readonly (Answer | undefined)[], answer: Answer = { data: UPID }): Change => {
+  const start = (
+    ends: readonly (ScriptedResponse | undefined)[],
+    answer: ScriptedResponse = { data: UPID },
+  ): Change => {
     let asked = 0
     return (_, { method, path }) => {
       if (method === 'POST') return answer
@@ -297,7 +300,7 @@ describe('an action', () => {
   const upid = 'UPID:pve1:000000E0:0004B660:6B009485:qmshutdown:100:watchdog@pve!eyes:'
 
   /** Every write gets the same response, and is recorded with the node that received it. */
-  async function carriedOut(action: ClusterAction, answer: Answer) {
+  async function carriedOut(action: ClusterAction, answer: ScriptedResponse) {
     const writes: string[] = []
     const { watch } = await cluster((node, { method, path, params }) => {
       if (method === 'GET')

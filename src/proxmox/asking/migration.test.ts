@@ -3,8 +3,8 @@ import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import { fakeEndpoint } from '../testing/fake-endpoint.ts'
 import type { Script } from '../testing/pve-server.ts'
 import { waitForTask } from './actions.ts'
-import type { ClusterAsk } from './ask-cluster.ts'
-import { askMobility } from './mobility.ts'
+import type { ClusterClient } from './ask-cluster.ts'
+import { fetchMobility } from './mobility.ts'
 
 // These two logs and the precheck were recorded on Proxmox VE 9.2.11.
 const NOT_MOUNTED = [
@@ -59,7 +59,7 @@ const PRECHECK = {
 function cluster(script: Script) {
   const clock = new ManualClock()
   const endpoint = fakeEndpoint('pve1', clock, script)
-  const ask: ClusterAsk = {
+  const ask: ClusterClient = {
     clock,
     ask: (_kind, _node, call) => call(endpoint),
     views: () => ({ cluster: 'home', views: {}, unreached: {} }),
@@ -105,8 +105,8 @@ test('the snapshots of a VM are known from its precheck, and a batch reads the H
     return { data: path.endsWith('/migrate') ? PRECHECK : [] }
   })
   const batch = {}
-  await askMobility(ask, 'qemu/115', 'pve1', undefined, batch)
-  expect(await askMobility(ask, 'qemu/116', 'pve1', undefined, batch)).toMatchObject({
+  await fetchMobility(ask, 'qemu/115', 'pve1', undefined, batch)
+  expect(await fetchMobility(ask, 'qemu/116', 'pve1', undefined, batch)).toMatchObject({
     value: { volumes: [{ storage: 'local', content: 'images', hasSnapshot: true, replicates: true }] },
   })
   expect(asked.filter(({ path }) => path === '/cluster/ha/rules')).toHaveLength(1)
@@ -120,7 +120,7 @@ test('the volumes of a container include those of its snapshots and pending chan
     if (params.snapshot === 'before') return { data: { mp0: 'thin:vm-100-disk-1,mp=/a' } }
     return { data: params.current ? { rootfs } : { rootfs, mp1: 'tank:subvol-100-disk-0,mp=/b', mp2: 'new:8,mp=/c' } }
   })
-  expect(await askMobility(ask, 'lxc/100', 'pve1')).toMatchObject({
+  expect(await fetchMobility(ask, 'lxc/100', 'pve1')).toMatchObject({
     value: {
       storages: ['nas', 'tank', 'thin'],
       volumes: [{ hasSnapshot: false }, { hasSnapshot: false }, { storage: 'thin', hasSnapshot: true }],

@@ -1,4 +1,4 @@
-import type { GuestLook } from '../../core/cluster/missed-starts.ts'
+import type { PreStartReading } from '../../core/cluster/missed-starts.ts'
 import type { StorageStatus } from '../../core/cluster/types.ts'
 import { failure } from '../../core/result.ts'
 import { elapsedMs } from '../../core/time.ts'
@@ -12,20 +12,20 @@ import { readPermissions } from '../reading/permissions.ts'
 import { readStorage } from '../reading/storage.ts'
 import { readFailure, readLogLines } from '../reading/task-log.ts'
 import { readTasks } from '../reading/tasks.ts'
-import type { ClusterAsk } from './ask-cluster.ts'
+import type { ClusterClient } from './ask-cluster.ts'
 
 const DEFAULT_JOURNAL_BYTES = 4 * 1024 * 1024
 const MAX_JOURNAL_BYTES = 32 * 1024 * 1024
 /** Journal requests get this multiple of the normal timeout. */
-const JOURNAL_PATIENCE = 3
+const JOURNAL_TIMEOUT_FACTOR = 3
 const JOURNAL_PATH = '/nodes/{node}/journal'
 
 /**
  * Reads a node's journal. If it exceeds `maxBytes`, the end is kept, because the last lines before a reset matter most.
  * The API does not accept `lastEntries` together with a range, so in that case the limit is applied here.
  */
-export async function askJournal(
-  cluster: ClusterAsk,
+export async function fetchJournal(
+  cluster: ClusterClient,
   node: string,
   query: JournalQuery,
   signal?: AbortSignal,
@@ -35,13 +35,13 @@ export async function askJournal(
   const params = {
     node,
     // The API accepts either a start time or a cursor, but not both.
-    ...(startCursor === undefined ? { since: whole(sinceS) } : { startcursor: startCursor }),
-    until: whole(untilS),
+    ...(startCursor === undefined ? { since: nonNegativeInteger(sinceS) } : { startcursor: startCursor }),
+    until: nonNegativeInteger(untilS),
     // The API would treat 0 as no limit.
-    ...(ranged ? {} : { lastentries: Math.max(1, whole(lastEntries ?? 1000) ?? 1) }),
+    ...(ranged ? {} : { lastentries: Math.max(1, nonNegativeInteger(lastEntries ?? 1000) ?? 1) }),
   }
   const maxBytes = Math.min(query.maxBytes ?? DEFAULT_JOURNAL_BYTES, MAX_JOURNAL_BYTES)
-  const options = { section: 'journal', maxBytes, timeoutFactor: JOURNAL_PATIENCE, signal }
+  const options = { section: 'journal', maxBytes, timeoutFactor: JOURNAL_TIMEOUT_FACTOR, signal }
   const outcome = await cluster.ask('read', node, (endpoint) =>
     endpoint.callText({ method: 'GET', path: JOURNAL_PATH, params }, options, 'keep-end'),
   )
@@ -54,7 +54,7 @@ export async function askJournal(
   return { ok: true, value: cut }
 }
 
-function whole(value: number | undefined): number | undefined {
+function nonNegativeInteger(value: number | undefined): number | undefined {
   return value === undefined ? undefined : Math.max(0, Math.floor(value))
 }
 
@@ -62,12 +62,12 @@ function whole(value: number | undefined): number | undefined {
  * Reads Proxmox's round-robin data. Every node stores the data of all nodes and guests, so it is available for dead
  * nodes too.
  */
-export async function askHistory(
-  cluster: ClusterAsk,
+export async function fetchHistory(
+  cluster: ClusterClient,
   query: HistoryQuery,
   signal?: AbortSignal,
 ): Promise<ApiOutcome<readonly HistoryPoint[]>> {
-  const place = placeOf(cluster, query.target)
+  const place = historyLocationOf(cluster, query.target)
   if (place === undefined) {
     const forms = 'node/NAME, qemu/ID, lxc/ID or storage/NODE/NAME'
     return failure('not-found', `No node reports ${query.target}. A target has the form ${forms}.`)
@@ -82,9 +82,13 @@ export async function askHistory(
   return failure('malformed-answer', `The response to GET ${place.path} is not round-robin data.`)
 }
 
-type Place = { readonly node: string; readonly path: string; readonly params: NonNullable<ApiRequest['params']> }
+type HistoryLocation = {
+  readonly node: string
+  readonly path: string
+  readonly params: NonNullable<ApiRequest['params']>
+}
 
-function placeOf(cluster: ClusterAsk, target: string): Place | undefined {
+function historyLocationOf(cluster: ClusterClient, target: string): HistoryLocation | undefined {
   const [kind = '', first = '', ...rest] = target.split('/')
   if (first === '') return undefined
   if (kind === 'node') return { node: first, path: '/nodes/{node}/rrddata', params: { node: first } }
@@ -99,7 +103,7 @@ function placeOf(cluster: ClusterAsk, target: string): Place | undefined {
 }
 
 /** Returns the node of a guest from the newest view that lists it, preferring views with quorum. */
-function nodeOfGuest(cluster: ClusterAsk, guest: string): string | undefined {
+function nodeOfGuest(cluster: ClusterClient, guest: string): string | undefined {
   const now = cluster.clock.now()
   const known = Object.values(cluster.views().views).flatMap(({ resources, status }) => {
     const row = resources?.value.guests.find(({ id }) => id === guest)
@@ -119,12 +123,12 @@ const MAX_TASKS = 2_000
  * completely.
  */
 export async function lookAtGuest(
-  cluster: ClusterAsk,
+  cluster: ClusterClient,
   guest: string,
   node: string,
   sinceS: number,
   signal?: AbortSignal,
-): Promise<ApiOutcome<GuestLook>> {
+): Promise<ApiOutcome<PreStartReading>> {
   const [type, vmid] = guest.split('/')
   const options = { section: 'action', signal }
   const ask = (path: string, params: NonNullable<ApiRequest['params']>) =>
@@ -139,8 +143,8 @@ export async function lookAtGuest(
 }
 
 /** Returns the privileges of the configured token or user, keyed by path. */
-export async function askPermissions(
-  cluster: ClusterAsk,
+export async function fetchPermissions(
+  cluster: ClusterClient,
   signal?: AbortSignal,
 ): Promise<ApiOutcome<Readonly<Record<string, readonly string[]>>>> {
   const options = { section: 'permissions', signal }
@@ -159,8 +163,8 @@ const MAC = /(?:^|,)(?:mac=)?([0-9a-f]{2}(?::[0-9a-f]{2}){5})(?:,|$)/i
  * Reads `wakeonlan` from `GET /nodes/{node}/config`. The value is `bc:24:11:00:00:01`, `mac=...,bind-interface=...` or
  * unset (PVE/NodeConfig.pm in pve-manager 9.2). The request goes to the node itself and needs Sys.Audit on /.
  */
-export async function askWakeAddress(
-  cluster: ClusterAsk,
+export async function fetchWakeAddress(
+  cluster: ClusterClient,
   node: string,
   signal?: AbortSignal,
 ): Promise<ApiOutcome<string | undefined>> {
@@ -180,8 +184,8 @@ export async function askWakeAddress(
  * Reads the storage status of a node. The node checks each storage for this call, so the result is never from an
  * earlier boot.
  */
-export async function askStorages(
-  cluster: ClusterAsk,
+export async function fetchStorages(
+  cluster: ClusterClient,
   node: string,
   signal?: AbortSignal,
 ): Promise<ApiOutcome<readonly StorageStatus[]>> {
@@ -202,7 +206,7 @@ const MAX_LOG_PAGES = 25
  * "migration aborted". Copying a disk logs a line every second, so only the last two pages are kept.
  */
 export async function explainTask(
-  cluster: ClusterAsk,
+  cluster: ClusterClient,
   upid: string,
   status: string,
   signal?: AbortSignal,

@@ -1,24 +1,24 @@
 import type { StoredBackup } from '../../core/patching/restore-point.ts'
 import { failure } from '../../core/result.ts'
-import type { ApiOutcome, GuestPlace } from '../../ports/cluster.ts'
+import type { ApiOutcome, GuestLocation } from '../../ports/cluster.ts'
 import type { WritableRestorePoints } from '../../ports/write-access.ts'
 import type { ApiRequest } from '../api/request.ts'
 import { flag, number, type Row, row, rows, text } from '../reading/loose.ts'
 import { waitForTask, write } from './actions.ts'
-import type { ClusterAsk } from './ask-cluster.ts'
+import type { ClusterClient } from './ask-cluster.ts'
 
 /** Snapshots of a large qcow2 image on NFS take minutes. */
 const TASK_LIMIT_MS = 1_800_000
 /** Listing gets this multiple of the normal timeout, because a backup server reads the manifest of each backup. */
-const PATIENCE = 3
+const LIST_TIMEOUT_FACTOR = 3
 
 /**
  * Manages the snapshots of a guest and lists its backups. See PVE/API2/LXC/Snapshot.pm (pve-container 6.1.10),
  * PVE/API2/Qemu.pm (qemu-server 9.2.6) and PVE/API2/Storage/Content.pm (pve-storage 9.1).
  */
 export function restorePoints(
-  cluster: ClusterAsk,
-  { type, vmid, node }: GuestPlace,
+  cluster: ClusterClient,
+  { type, vmid, node }: GuestLocation,
   signal?: AbortSignal,
 ): WritableRestorePoints {
   const base = `/nodes/{node}/${type}/{vmid}/snapshot`
@@ -26,7 +26,7 @@ export function restorePoints(
     const outcome = await cluster.ask('read', node, (endpoint) =>
       endpoint.call(
         { method: 'GET', path, params: { node, ...params } },
-        { section: 'action', timeoutFactor: PATIENCE, signal },
+        { section: 'action', timeoutFactor: LIST_TIMEOUT_FACTOR, signal },
       ),
     )
     if (!outcome.ok) return outcome

@@ -1,9 +1,9 @@
 import { failure } from '../../core/result.ts'
 import { elapsedMs } from '../../core/time.ts'
 import type { Vm, VmOutcome } from '../../ports/vms.ts'
-import { tidy } from '../api/refusals.ts'
+import { sanitizeText } from '../api/refusals.ts'
 import type { ApiRequest } from '../api/request.ts'
-import type { ClusterAsk } from '../asking/ask-cluster.ts'
+import type { ClusterClient } from '../asking/ask-cluster.ts'
 import { flag, maybeNumber, type Row, row, text } from '../reading/loose.ts'
 
 /** Responses are limited in size because the guest controls its agent and may not be trusted. */
@@ -16,11 +16,11 @@ const RUN_POLL_MS = 500
  * and 9.2.6.
  */
 export class GuestAgent {
-  readonly #cluster: ClusterAsk
+  readonly #cluster: ClusterClient
   readonly #vm: Vm
   readonly #signal: AbortSignal
 
-  constructor(cluster: ClusterAsk, vm: Vm, signal: AbortSignal) {
+  constructor(cluster: ClusterClient, vm: Vm, signal: AbortSignal) {
     this.#cluster = cluster
     this.#vm = vm
     this.#signal = signal
@@ -68,7 +68,8 @@ export class GuestAgent {
       if (!status.ok) return failure('timeout', `The result of the command is unknown. ${status.sentence}`)
       const { exited, exitcode, 'out-data': out, 'err-data': err } = status.value
       if (maybeNumber(exitcode) === 0) return { ok: true, value: text(out) }
-      if (flag(exited)) return failure('agent-error', `The command failed in the guest: ${tidy(text(err).slice(-300))}`)
+      if (flag(exited))
+        return failure('agent-error', `The command failed in the guest: ${sanitizeText(text(err).slice(-300))}`)
       await clock.sleep(RUN_POLL_MS, this.#signal)
     }
     return failure('timeout', 'The command has not finished in the guest after a minute.')

@@ -1,7 +1,7 @@
 import { failure } from '../../core/result.ts'
 import type { GuestBoot, GuestInspection } from '../../core/state/features/guests.ts'
 import type { VmOutcome } from '../../ports/vms.ts'
-import { tidy } from '../api/refusals.ts'
+import { sanitizeText } from '../api/refusals.ts'
 import type { GuestAgent } from './agent.ts'
 
 // This file reads state and runs scripts in a Linux guest. test/peers/guest-watchdog.test.ts tests it on Debian's
@@ -71,7 +71,9 @@ ls -l /proc/[0-9]*/fd 2>/dev/null |
 export function readInspection(output: string): GuestInspection | undefined {
   const lines = output.split('\n')
   const values = (key: string) =>
-    lines.flatMap((line) => (line.startsWith(`${key} `) ? [tidy(line.slice(key.length))] : [])).slice(0, MAX_LISTED)
+    lines
+      .flatMap((line) => (line.startsWith(`${key} `) ? [sanitizeText(line.slice(key.length))] : []))
+      .slice(0, MAX_LISTED)
   const [kernel] = values('kernel')
   const module = (['loaded', 'available', 'missing'] as const).find((each) => each === values('module')[0])
   if (kernel === undefined || module === undefined) return undefined

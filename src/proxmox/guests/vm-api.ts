@@ -4,7 +4,7 @@ import type { Vm, VmOutcome } from '../../ports/vms.ts'
 import type { WritableVms } from '../../ports/write-access.ts'
 import type { ApiRequest } from '../api/request.ts'
 import { waitForTask } from '../asking/actions.ts'
-import type { ClusterAsk } from '../asking/ask-cluster.ts'
+import type { ClusterClient } from '../asking/ask-cluster.ts'
 import { row, rows, text } from '../reading/loose.ts'
 import { readVmSample, readWatchdogSettings } from '../reading/vms.ts'
 import { GuestAgent } from './agent.ts'
@@ -13,7 +13,7 @@ import { hangScript, INSPECT_SCRIPT, readBoot, readInspection } from './linux.ts
 const RESET_LIMIT_MS = 60_000
 
 /** Wraps the watchdog and reset calls of PVE/API2/Qemu.pm (qemu-server 9.2.6). `signal` aborts all of them. */
-export function createVmApi(cluster: ClusterAsk, signal: AbortSignal): WritableVms {
+export function createVmApi(cluster: ClusterClient, signal: AbortSignal): WritableVms {
   // Calls are sent as writes so that they are not retried, because every endpoint would forward them to the same node.
   const send = async (node: string, request: ApiRequest): Promise<VmOutcome> => {
     const outcome = await cluster.ask('write', node, (endpoint) => endpoint.call(request, { section: 'vms', signal }))

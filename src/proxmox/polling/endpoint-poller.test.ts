@@ -3,12 +3,12 @@ import { SECTIONS, type Section } from '../../core/cluster/types.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import { fakeEndpoint } from '../testing/fake-endpoint.ts'
 import { pveNode } from '../testing/pve-node.ts'
-import type { Answer, Asked, Script } from '../testing/pve-server.ts'
+import type { ReceivedRequest, Script, ScriptedResponse } from '../testing/pve-server.ts'
 import { violations } from '../testing/schema.ts'
 import { EndpointPoller } from './endpoint-poller.ts'
 
 const POLL_MS = 15_000
-const HANGS: Answer = { after: new Promise(() => {}) }
+const HANGS: ScriptedResponse = { after: new Promise(() => {}) }
 
 function polling(script: Script, options: { readonly once?: boolean; readonly node?: string } = {}) {
   const clock = new ManualClock()
@@ -101,7 +101,7 @@ describe('a responding node', () => {
   })
 
   test('a section that hangs does not delay the quick sections', async () => {
-    const slow = (asked: Asked) => (/storage|replication|services/.test(asked.path) ? HANGS : undefined)
+    const slow = (asked: ReceivedRequest) => (/storage|replication|services/.test(asked.path) ? HANGS : undefined)
     const { clock, poller } = polling(pveNode('pve1', slow))
     await clock.pass(120_000)
     expect(poller.errors.storage?.code).toBe('timeout')

@@ -1,14 +1,14 @@
-import { readAgain } from '../../core/cluster/since.ts'
+import { withChangeTimes } from '../../core/cluster/since.ts'
 import type { ApiFailure, ClusterStatus, Read, ReadError, Section } from '../../core/cluster/types.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Endpoint } from '../api/endpoint.ts'
-import { firstAfterMs, intervalMs, isAskedOnce, LANES, type Lane, laneOf } from './rhythm.ts'
+import { initialDelayMs, intervalMs, isClusterWide, LANES, type Lane, laneOf } from './rhythm.ts'
 import type { SectionOutcome, SectionReader, SectionValues } from './section.ts'
 import { sectionReaders } from './sections.ts'
 import { TaskLogs } from './tasks-section.ts'
 
 /** If the status request fails with one of these codes, no other section is polled until it succeeds again. */
-const DOWN: ReadonlySet<ApiFailure> = new Set([
+const ENDPOINT_DOWN_CODES: ReadonlySet<ApiFailure> = new Set([
   'unreachable',
   'timeout',
   'tls',
@@ -20,11 +20,11 @@ const DOWN: ReadonlySet<ApiFailure> = new Set([
   'peer-unreachable',
 ])
 /** After this many consecutive failures, an endpoint is polled at half the normal rate. */
-const PATIENCE = 4
+const FAILURES_BEFORE_BACKOFF = 4
 /** Sections that are due within this fraction of the poll interval are requested together on one connection. */
-const TOGETHER = 0.1
+const BATCH_WINDOW_RATIO = 0.1
 /** A lane with nothing to poll sleeps this long unless it is woken. */
-const REST_MS = 3_600_000
+const IDLE_SLEEP_MS = 3_600_000
 
 export type Reads = { readonly [S in Section]?: Read<SectionValues[S]> }
 
@@ -43,18 +43,18 @@ export type PollerParts = {
   readonly changed: () => void
 }
 
-type Task = { readonly reader: SectionReader; dueMs: number; begun: number; applied: number }
+type PollTask = { readonly reader: SectionReader; dueMs: number; begun: number; applied: number }
 
 /** Polls each section of one endpoint at its own interval, independently of all other endpoints. */
 export class EndpointPoller {
   readonly endpoint: Endpoint
   readonly #parts: PollerParts
-  readonly #tasks: ReadonlyMap<Section, Task>
-  readonly #naps: Naps
+  readonly #tasks: ReadonlyMap<Section, PollTask>
+  readonly #sleeps: InterruptibleSleeps
   #reads: Reads = {}
   #errors: Readonly<Partial<Record<Section, ReadError>>> = {}
   #up = false
-  #downBecause: ReadError | undefined
+  #downError: ReadError | undefined
   #failures = 0
   #closed = false
   #loops: Promise<unknown> = Promise.resolve()
@@ -62,12 +62,12 @@ export class EndpointPoller {
   constructor(endpoint: Endpoint, parts: PollerParts) {
     this.endpoint = endpoint
     this.#parts = parts
-    this.#naps = new Naps(parts.clock)
+    this.#sleeps = new InterruptibleSleeps(parts.clock)
     const nowMs = parts.clock.now().monoMs
     const tasks = sectionReaders(parts.random, parts.logs ?? new TaskLogs()).map(
-      (reader): Task => ({
+      (reader): PollTask => ({
         reader,
-        dueMs: nowMs + firstAfterMs(reader.section, parts.random()),
+        dueMs: nowMs + initialDelayMs(reader.section, parts.random()),
         begun: 0,
         applied: 0,
       }),
@@ -103,7 +103,7 @@ export class EndpointPoller {
 
   async close(): Promise<void> {
     this.#closed = true
-    this.#naps.wakeAll()
+    this.#sleeps.wakeAll()
     this.endpoint.close()
     await this.#loops
   }
@@ -112,7 +112,7 @@ export class EndpointPoller {
   async refresh(sections: readonly Section[]): Promise<void> {
     const wanted = this.#parts.wanted(this)
     const asked = sections.filter(
-      (section) => section === 'status' || (this.#up && wanted.all && (wanted.once || !isAskedOnce(section))),
+      (section) => section === 'status' || (this.#up && wanted.all && (wanted.once || !isClusterWide(section))),
     )
     await Promise.all(asked.map((section) => this.#poll(this.#task(section))))
     if (asked.length > 0) this.#parts.changed()
@@ -123,14 +123,14 @@ export class EndpointPoller {
     while (!this.#closed) {
       const waitMs = this.#waitMs(tasks)
       if (waitMs > 0) {
-        await this.#naps.nap(waitMs)
+        await this.#sleeps.nap(waitMs)
         continue
       }
       // This jitter spreads the endpoints apart. It never exceeds 1, so data never gets older than its poll interval.
-      const part = 1 - TOGETHER * this.#parts.random()
+      const part = 1 - BATCH_WINDOW_RATIO * this.#parts.random()
       let changed = false
       for (const task of this.#due(tasks)) {
-        changed = (await this.#turn(task, part)) || changed
+        changed = (await this.#pollIfWanted(task, part)) || changed
         if (changed && task.reader.section === 'status') this.#parts.changed()
         if (this.#closed) return
       }
@@ -138,43 +138,46 @@ export class EndpointPoller {
     }
   }
 
-  #waitMs(tasks: readonly Task[]): number {
+  #waitMs(tasks: readonly PollTask[]): number {
     const nowMs = this.#parts.clock.now().monoMs
-    const open = tasks.filter((task) => this.#mayAsk(task))
-    if (open.length === 0) return REST_MS
+    const open = tasks.filter((task) => this.#canPoll(task))
+    if (open.length === 0) return IDLE_SLEEP_MS
     return Math.max(0, Math.min(...open.map(({ dueMs }) => dueMs)) - nowMs)
   }
 
-  #due(tasks: readonly Task[]): readonly Task[] {
-    const untilMs = this.#parts.clock.now().monoMs + TOGETHER * this.#parts.pollMs
+  #due(tasks: readonly PollTask[]): readonly PollTask[] {
+    const untilMs = this.#parts.clock.now().monoMs + BATCH_WINDOW_RATIO * this.#parts.pollMs
     return tasks.filter((task) => task.dueMs <= untilMs)
   }
 
-  #mayAsk({ reader }: Task): boolean {
+  #canPoll({ reader }: PollTask): boolean {
     return reader.section === 'status' || this.#up
   }
 
   /** Polls one section if this endpoint is responsible for it, and reports whether the view changed. */
-  async #turn(task: Task, part: number): Promise<boolean> {
+  async #pollIfWanted(task: PollTask, part: number): Promise<boolean> {
     const { section } = task.reader
-    if (!this.#mayAsk(task)) return false
+    if (!this.#canPoll(task)) return false
     const { pollMs, clock } = this.#parts
     const beganMs = clock.now().monoMs
     if (section !== 'status') {
       const wanted = this.#parts.wanted(this)
-      if (!wanted.all || (isAskedOnce(section) && !wanted.once)) {
+      if (!wanted.all || (isClusterWide(section) && !wanted.once)) {
         task.dueMs = beganMs + pollMs
         // This endpoint no longer polls the section, so its last error is irrelevant.
-        return this.#forget(section)
+        return this.#clearError(section)
       }
     }
     const failure = await this.#poll(task)
-    const again = section === 'status' && this.#failures >= PATIENCE ? 2 * pollMs : intervalMs(section, pollMs, failure)
+    const again =
+      section === 'status' && this.#failures >= FAILURES_BEFORE_BACKOFF
+        ? 2 * pollMs
+        : intervalMs(section, pollMs, failure)
     task.dueMs = beganMs + again * part
     return true
   }
 
-  async #poll(task: Task): Promise<ApiFailure | undefined> {
+  async #poll(task: PollTask): Promise<ApiFailure | undefined> {
     const { section } = task.reader
     task.begun += 1
     const turn = task.begun
@@ -188,7 +191,7 @@ export class EndpointPoller {
     // The result is discarded if a newer request has already completed or the poll was cancelled.
     if (turn < task.applied || this.#closed || failure === 'aborted') return failure
     task.applied = turn
-    if (section === 'status') this.#heed(outcome as SectionOutcome<ClusterStatus>)
+    if (section === 'status') this.#updateReachability(outcome as SectionOutcome<ClusterStatus>)
     this.#apply(section, outcome)
     return failure ?? (outcome.ok && 'partialFailure' in outcome ? outcome.partialFailure?.code : undefined)
   }
@@ -199,27 +202,27 @@ export class EndpointPoller {
       if (this.#up) this.#errors = { ...this.#errors, [section]: errorOf(outcome) }
       return
     }
-    this.#forget(section)
+    this.#clearError(section)
     if ('unchanged' in outcome) return
     if (outcome.partialFailure !== undefined)
       this.#errors = { ...this.#errors, [section]: errorOf(outcome.partialFailure) }
     const before = this.#reads[section] as Read<unknown> | undefined
-    const read = readAgain(section, before, { at: outcome.at, value: outcome.value })
+    const read = withChangeTimes(section, before, { at: outcome.at, value: outcome.value })
     this.#reads = { ...this.#reads, [section]: read }
   }
 
   /** Uses the result of a status request to update whether the endpoint is up and which node it is. */
-  #heed(outcome: SectionOutcome<ClusterStatus>): void {
+  #updateReachability(outcome: SectionOutcome<ClusterStatus>): void {
     if (!outcome.ok) {
       // The other sections cannot be requested without the name of the node.
-      const down = DOWN.has(outcome.code) || this.node === undefined
+      const down = ENDPOINT_DOWN_CODES.has(outcome.code) || this.node === undefined
       this.#failures += 1
-      if (!down) return this.#rise()
+      if (!down) return this.#markUp()
       this.#up = false
       const error = errorOf(outcome)
       // No other section is polled while the endpoint is down, so each gets the same error.
       this.#errors = Object.fromEntries([...this.#tasks.keys()].map((section) => [section, error]))
-      this.#downBecause = error
+      this.#downError = error
       return
     }
     this.#failures = 0
@@ -228,26 +231,26 @@ export class EndpointPoller {
     // A different node now responds at this address, so the data of the previous one is discarded.
     if (name !== localName(this.#reads.status?.value)) this.#reads = {}
     if (name !== undefined) this.endpoint.setNodeName(name)
-    this.#rise()
+    this.#markUp()
   }
 
-  #rise(): void {
+  #markUp(): void {
     if (this.#up) return
     this.#up = true
-    const kept = Object.entries(this.#errors).filter(([, error]) => error !== this.#downBecause)
+    const kept = Object.entries(this.#errors).filter(([, error]) => error !== this.#downError)
     this.#errors = Object.fromEntries(kept)
-    this.#naps.wakeAll()
+    this.#sleeps.wakeAll()
   }
 
-  #forget(section: Section): boolean {
+  #clearError(section: Section): boolean {
     if (this.#errors[section] === undefined) return false
     const { [section]: _, ...errors } = this.#errors
     this.#errors = errors
     return true
   }
 
-  #task(section: Section): Task {
-    return this.#tasks.get(section) as Task
+  #task(section: Section): PollTask {
+    return this.#tasks.get(section) as PollTask
   }
 }
 
@@ -260,7 +263,7 @@ function errorOf({ at, code, sentence }: ReadError): ReadError {
 }
 
 /** A set of sleeps that can all be interrupted at once. */
-class Naps {
+class InterruptibleSleeps {
   readonly #clock: Clock
   readonly #open = new Set<AbortController>()
 

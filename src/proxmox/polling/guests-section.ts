@@ -2,16 +2,16 @@ import type { GuestConfig, GuestRow } from '../../core/cluster/types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { CallFailure } from '../api/endpoint.ts'
 import { readAgentAddresses, readContainerAddresses, readGuestConfig } from '../reading/guest-config.ts'
-import { type Asking, notUnderstood, type SectionOutcome, type SectionReader } from './section.ts'
+import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormat } from './section.ts'
 
 const HOUR_MS = 3_600_000
 /** Each poll reads a twentieth of the guests, but at least ten, so that all are known after five minutes. */
-const PART = 20
+const POLLS_PER_SWEEP = 20
 const MIN_GUESTS = 10
 /** These errors affect only one guest. Any other error fails the whole section. */
-const OF_ONE_GUEST = new Set(['not-found', 'server-error', 'rejected', 'malformed-answer', 'not-supported'])
+const PER_GUEST_ERRORS = new Set(['not-found', 'server-error', 'rejected', 'malformed-answer', 'not-supported'])
 
-type Known = {
+type CachedGuest = {
   readonly config: GuestConfig | undefined
   readonly key: string
   readonly at: At
@@ -25,7 +25,7 @@ type Known = {
 export class GuestsSection implements SectionReader<'guests'> {
   readonly section = 'guests'
   readonly #random: () => number
-  readonly #known = new Map<string, Known>()
+  readonly #known = new Map<string, CachedGuest>()
   /** The time at which an agent request was last forbidden. Agent requests resume an hour later. */
   #agentForbiddenAt: At | undefined
 
@@ -33,14 +33,14 @@ export class GuestsSection implements SectionReader<'guests'> {
     this.#random = random
   }
 
-  async read(asking: Asking): Promise<SectionOutcome<Readonly<Record<string, GuestConfig>>>> {
+  async read(asking: PollContext): Promise<SectionOutcome<Readonly<Record<string, GuestConfig>>>> {
     const { resources, node } = asking
     if (resources === undefined) return { ok: true, at: asking.now(), unchanged: true }
     const here = resources.guests.filter((guest) => guest.node === node)
     const ids = new Set(here.map(({ id }) => id))
     for (const id of this.#known.keys()) if (!ids.has(id)) this.#known.delete(id)
     for (const guest of this.#due(here, asking.now())) {
-      const failure = await this.#look(guest, asking)
+      const failure = await this.#readGuest(guest, asking)
       if (failure !== undefined) return failure
     }
     return { ok: true, at: asking.now(), value: this.#value() }
@@ -56,16 +56,16 @@ export class GuestsSection implements SectionReader<'guests'> {
     })
     // Guests that have changed are read before those whose data has merely expired.
     waiting.sort((a, b) => (a.urgency === b.urgency ? 0 : b.urgency - a.urgency))
-    return waiting.slice(0, Math.max(MIN_GUESTS, Math.ceil(guests.length / PART))).map(({ guest }) => guest)
+    return waiting.slice(0, Math.max(MIN_GUESTS, Math.ceil(guests.length / POLLS_PER_SWEEP))).map(({ guest }) => guest)
   }
 
-  async #look(guest: GuestRow, asking: Asking): Promise<CallFailure | undefined> {
+  async #readGuest(guest: GuestRow, asking: PollContext): Promise<CallFailure | undefined> {
     const path = `/nodes/{node}/${guest.type}/{vmid}/config`
     const params = { node: asking.node, vmid: guest.vmid }
     const answer = await asking.ask({ method: 'GET', path, params })
-    if (!answer.ok && !OF_ONE_GUEST.has(answer.code)) return answer
+    if (!answer.ok && !PER_GUEST_ERRORS.has(answer.code)) return answer
     const config = answer.ok ? readGuestConfig(answer.value.data) : undefined
-    if (answer.ok && config === undefined) return notUnderstood(answer.value.at, path)
+    if (answer.ok && config === undefined) return unexpectedFormat(answer.value.at, path)
     const reported = config === undefined ? [] : await this.#reportedAddresses(guest, config, asking)
     this.#known.set(guest.id, {
       config: config && { ...config, addresses: [...new Set([...config.addresses, ...reported])] },
@@ -80,7 +80,7 @@ export class GuestsSection implements SectionReader<'guests'> {
   /**
    * Returns the addresses that a running guest reports. A failure is not an error, because many guests have no agent.
    */
-  async #reportedAddresses(guest: GuestRow, config: GuestConfig, asking: Asking): Promise<readonly string[]> {
+  async #reportedAddresses(guest: GuestRow, config: GuestConfig, asking: PollContext): Promise<readonly string[]> {
     if (guest.status !== 'running') return []
     const params = { node: asking.node, vmid: guest.vmid }
     if (guest.type === 'lxc') {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import { fakeEndpoint } from '../testing/fake-endpoint.ts'
 import { pveNode } from '../testing/pve-node.ts'
-import type { Answer } from '../testing/pve-server.ts'
+import type { ScriptedResponse } from '../testing/pve-server.ts'
 import { recorded } from '../testing/recorded.ts'
 import { NodeSection } from './node-section.ts'
 
@@ -10,7 +10,7 @@ const JOURNAL = '/nodes/pve1/journal'
 
 function node() {
   const clock = new ManualClock()
-  const reported: { uptimeS: number; journal?: Answer } = { uptimeS: 100 }
+  const reported: { uptimeS: number; journal?: ScriptedResponse } = { uptimeS: 100 }
   const endpoint = fakeEndpoint(
     'x',
     clock,

@@ -1,23 +1,23 @@
 import type { NodeStatus } from '../../core/cluster/types.ts'
 import { elapsedMs } from '../../core/time.ts'
-import type { ApiAnswer } from '../api/endpoint.ts'
+import type { ApiResponse } from '../api/endpoint.ts'
 import { readJournal } from '../reading/journal.ts'
 import { optional } from '../reading/loose.ts'
 import { readNode } from '../reading/node.ts'
-import { type Asking, notUnderstood, type SectionOutcome, type SectionReader } from './section.ts'
+import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormat } from './section.ts'
 
 const STATUS = '/nodes/{node}/status'
 /** The computed boot time may drift by this much, because uptime is in whole seconds and calls take time. */
-const SAME_BOOT_S = 30
+const BOOT_TIME_TOLERANCE_S = 30
 /** An unreadable boot ID is requested again after this time, in case the privilege has been granted since. */
-const AGAIN_MS = 600_000
+const BOOT_ID_RETRY_MS = 600_000
 
 /** The last known boot of a node, with its uptime at the time of a response. */
 type Boot = {
   readonly uptimeS: number
-  readonly answer: ApiAnswer
+  readonly answer: ApiResponse
   readonly bootId?: string
-  readonly asked: ApiAnswer
+  readonly asked: ApiResponse
 }
 
 /** Reads the status of a node. The boot ID is requested only if the uptime indicates a new boot. */
@@ -25,21 +25,21 @@ export class NodeSection implements SectionReader<'node'> {
   readonly section = 'node'
   #boot: Boot | undefined
 
-  async read(asking: Asking): Promise<SectionOutcome<NodeStatus>> {
+  async read(asking: PollContext): Promise<SectionOutcome<NodeStatus>> {
     const answer = await asking.ask({ method: 'GET', path: STATUS, params: { node: asking.node } })
     if (!answer.ok) return answer
     const status = readNode(answer.value.data)
-    if (status === undefined) return notUnderstood(answer.value.at, STATUS)
+    if (status === undefined) return unexpectedFormat(answer.value.at, STATUS)
     const bootId = await this.#bootId(asking, status.uptimeS, answer.value)
     const { clockS, clockOursS, at } = answer.value
     const clocks = clockS === undefined ? {} : { clockS, clockOursS }
     return { ok: true, at, value: { ...status, ...clocks, ...optional('bootId', bootId) } }
   }
 
-  async #bootId(asking: Asking, uptimeS: number, answer: ApiAnswer): Promise<string | undefined> {
+  async #bootId(asking: PollContext, uptimeS: number, answer: ApiResponse): Promise<string | undefined> {
     const known = this.#boot
     if (known !== undefined && sameBoot(known, uptimeS, answer)) {
-      const settled = known.bootId !== undefined || elapsedMs(known.asked.at, answer.at) < AGAIN_MS
+      const settled = known.bootId !== undefined || elapsedMs(known.asked.at, answer.at) < BOOT_ID_RETRY_MS
       if (settled) {
         this.#boot = { ...known, uptimeS, answer }
         return known.bootId
@@ -54,7 +54,7 @@ export class NodeSection implements SectionReader<'node'> {
   }
 }
 
-function sameBoot(known: Boot, uptimeS: number, answer: ApiAnswer): boolean {
+function sameBoot(known: Boot, uptimeS: number, answer: ApiResponse): boolean {
   const passedS = elapsedMs(known.answer.at, answer.at) / 1000
-  return Math.abs(uptimeS - known.uptimeS - passedS) <= SAME_BOOT_S && uptimeS >= known.uptimeS
+  return Math.abs(uptimeS - known.uptimeS - passedS) <= BOOT_TIME_TOLERANCE_S && uptimeS >= known.uptimeS
 }

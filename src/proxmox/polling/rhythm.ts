@@ -7,7 +7,7 @@ import type { ApiFailure, Section } from '../../core/cluster/types.ts'
 export const LANES = ['quick', 'steady', 'slow'] as const
 export type Lane = (typeof LANES)[number]
 
-type Rhythm = {
+type PollSchedule = {
   readonly lane: Lane
   /** The interval, either as a multiple of the poll interval or in minutes. */
   readonly every: { readonly polls: number } | { readonly minutes: number }
@@ -17,7 +17,7 @@ type Rhythm = {
   readonly once?: true
 }
 
-const RHYTHMS: Readonly<Record<Section, Rhythm>> = {
+const POLL_SCHEDULES: Readonly<Record<Section, PollSchedule>> = {
   status: { lane: 'quick', every: { polls: 1 } },
   resources: { lane: 'quick', every: { polls: 1 } },
   ha: { lane: 'quick', every: { polls: 1 } },
@@ -38,34 +38,34 @@ const RHYTHMS: Readonly<Record<Section, Rhythm>> = {
 }
 
 /** Forbidden and unsupported sections are retried rarely, because they change only when an operator intervenes. */
-const SELDOM_MS = 600_000
-const SELDOM: ReadonlySet<ApiFailure> = new Set(['forbidden', 'not-supported'])
+const SLOW_RETRY_MS = 600_000
+const SLOW_RETRY_CODES: ReadonlySet<ApiFailure> = new Set(['forbidden', 'not-supported'])
 
 /** After any other failure, a section is retried within this many polls. */
-const AGAIN_POLLS = 4
+const RETRY_POLLS = 4
 /** The first poll of these sections is delayed by up to a minute, to avoid a burst of requests at startup. */
-const SPREAD: ReadonlySet<Section> = new Set(['services', 'certificates', 'updates', 'backups'])
-const SPREAD_MS = 60_000
+const STAGGERED_SECTIONS: ReadonlySet<Section> = new Set(['services', 'certificates', 'updates', 'backups'])
+const STAGGER_MS = 60_000
 
 export function laneOf(section: Section): Lane {
-  return RHYTHMS[section].lane
+  return POLL_SCHEDULES[section].lane
 }
 
-export function isAskedOnce(section: Section): boolean {
-  return RHYTHMS[section].once === true
+export function isClusterWide(section: Section): boolean {
+  return POLL_SCHEDULES[section].once === true
 }
 
 /** Returns the delay before the first poll of a section. `random` is between 0 and 1. */
-export function firstAfterMs(section: Section, random: number): number {
-  return SPREAD.has(section) ? random * SPREAD_MS : 0
+export function initialDelayMs(section: Section, random: number): number {
+  return STAGGERED_SECTIONS.has(section) ? random * STAGGER_MS : 0
 }
 
 /** Returns the milliseconds until the next poll of a section. */
 export function intervalMs(section: Section, pollMs: number, failure?: ApiFailure): number {
-  const { every } = RHYTHMS[section]
+  const { every } = POLL_SCHEDULES[section]
   const usualMs = 'polls' in every ? every.polls * pollMs : Math.max(every.minutes * 60_000, pollMs)
   if (failure === undefined) return usualMs
   // The status keeps its normal interval, because nothing else would show that access has been granted.
-  if (SELDOM.has(failure)) return section === 'status' ? usualMs : Math.max(usualMs, SELDOM_MS)
-  return Math.min(usualMs, AGAIN_POLLS * pollMs)
+  if (SLOW_RETRY_CODES.has(failure)) return section === 'status' ? usualMs : Math.max(usualMs, SLOW_RETRY_MS)
+  return Math.min(usualMs, RETRY_POLLS * pollMs)
 }

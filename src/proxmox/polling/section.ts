@@ -18,7 +18,7 @@ import type {
 } from '../../core/cluster/types.ts'
 import type { QDevice } from '../../core/state/features/update-observation.ts'
 import type { At } from '../../core/time.ts'
-import type { ApiAnswer, CallFailure, CallOutcome } from '../api/endpoint.ts'
+import type { ApiResponse, CallFailure, CallOutcome } from '../api/endpoint.ts'
 import type { ApiRequest } from '../api/request.ts'
 
 export type SectionValues = {
@@ -41,10 +41,10 @@ export type SectionValues = {
 }
 
 /** The context that a section reader needs to make its requests. */
-export type Asking = {
+export type PollContext = {
   /** The name of the polled node, which is empty until its first response. */
   readonly node: string
-  readonly ask: (request: ApiRequest) => Promise<CallOutcome<ApiAnswer>>
+  readonly ask: (request: ApiRequest) => Promise<CallOutcome<ApiResponse>>
   readonly now: () => At
   /** The resources that the same node last reported. */
   readonly resources?: Resources
@@ -61,11 +61,11 @@ export type SectionOutcome<T> =
 /** Requests and parses one section of a node's view. Each endpoint has its own reader, so a reader may keep state. */
 export interface SectionReader<S extends Section = Section> {
   readonly section: S
-  read(asking: Asking): Promise<SectionOutcome<SectionValues[S]>>
+  read(asking: PollContext): Promise<SectionOutcome<SectionValues[S]>>
 }
 
 /** Creates a reader that makes a single GET request and parses the response with `read`. */
-export function oneCall<S extends Section>(
+export function singleCallReader<S extends Section>(
   section: S,
   path: string,
   read: (data: unknown) => SectionValues[S] | undefined,
@@ -79,11 +79,11 @@ export function oneCall<S extends Section>(
   }
 }
 
-export function readValue<T>(answer: ApiAnswer, path: string, value: T | undefined): SectionOutcome<T> {
-  return value === undefined ? notUnderstood(answer.at, path) : { ok: true, at: answer.at, value }
+export function readValue<T>(answer: ApiResponse, path: string, value: T | undefined): SectionOutcome<T> {
+  return value === undefined ? unexpectedFormat(answer.at, path) : { ok: true, at: answer.at, value }
 }
 
-export function notUnderstood(at: At, path: string): CallFailure {
+export function unexpectedFormat(at: At, path: string): CallFailure {
   const sentence = `The response to GET ${path} does not have the format of Proxmox VE 7.4 to 9.2.`
   return { ok: false, code: 'malformed-answer', sentence, at, mayHaveArrived: true }
 }

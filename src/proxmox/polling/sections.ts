@@ -13,27 +13,27 @@ import { readVersion } from '../reading/version.ts'
 import { readVotes } from '../reading/votes.ts'
 import { GuestsSection } from './guests-section.ts'
 import { NodeSection } from './node-section.ts'
-import { notUnderstood, oneCall, readValue, type SectionReader } from './section.ts'
+import { readValue, type SectionReader, singleCallReader, unexpectedFormat } from './section.ts'
 import { type TaskLogs, TasksSection } from './tasks-section.ts'
 
 /** Creates the readers of all sections for one endpoint. All endpoints of a cluster share `logs`. */
 export function sectionReaders(random: () => number, logs: TaskLogs): readonly SectionReader[] {
   return [
-    oneCall('status', '/cluster/status', readClusterStatus),
-    oneCall('resources', '/cluster/resources', readResources),
+    singleCallReader('status', '/cluster/status', readClusterStatus),
+    singleCallReader('resources', '/cluster/resources', readResources),
     haSection,
     new TasksSection(logs),
     new NodeSection(),
-    oneCall('storage', '/nodes/{node}/storage', readStorage),
-    oneCall('qdevice', '/cluster/config/qdevice', readQDevice),
-    oneCall('votes', '/cluster/config/nodes', readVotes),
-    oneCall('replication', '/nodes/{node}/replication', readReplication),
-    oneCall('version', '/version', readVersion),
+    singleCallReader('storage', '/nodes/{node}/storage', readStorage),
+    singleCallReader('qdevice', '/cluster/config/qdevice', readQDevice),
+    singleCallReader('votes', '/cluster/config/nodes', readVotes),
+    singleCallReader('replication', '/nodes/{node}/replication', readReplication),
+    singleCallReader('version', '/version', readVersion),
     new GuestsSection(random),
-    oneCall('ceph', '/cluster/ceph/status', readCeph),
+    singleCallReader('ceph', '/cluster/ceph/status', readCeph),
     backupsSection,
-    oneCall('services', '/nodes/{node}/services', readServices),
-    oneCall('certificates', '/nodes/{node}/certificates/info', readCertificates),
+    singleCallReader('services', '/nodes/{node}/services', readServices),
+    singleCallReader('certificates', '/nodes/{node}/certificates/info', readCertificates),
     updatesSection,
   ]
 }
@@ -81,10 +81,10 @@ const updatesSection: SectionReader<'updates'> = {
     const versions = await ask({ method: 'GET', path: VERSIONS, params: { node } })
     if (!versions.ok) return versions
     const kernels = readKernels(versions.value.data)
-    if (kernels === undefined) return notUnderstood(versions.value.at, VERSIONS)
+    if (kernels === undefined) return unexpectedFormat(versions.value.at, VERSIONS)
     const list = await ask({ method: 'GET', path: PENDING, params: { node } })
     const pending = list.ok ? readPending(list.value.data) : undefined
-    if (list.ok && pending === undefined) return notUnderstood(list.value.at, PENDING)
+    if (list.ok && pending === undefined) return unexpectedFormat(list.value.at, PENDING)
     if (pending !== undefined) return { ok: true, at: versions.value.at, value: { ...kernels, pending } }
     const value = { ...kernels, pending: [], pendingUnknown: true }
     return { ok: true, at: versions.value.at, value, ...(list.ok ? {} : { partialFailure: list }) }

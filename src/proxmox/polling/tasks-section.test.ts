@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { Task } from '../../core/cluster/types.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import { fakeEndpoint } from '../testing/fake-endpoint.ts'
-import type { Answer } from '../testing/pve-server.ts'
+import type { ScriptedResponse } from '../testing/pve-server.ts'
 import { violations } from '../testing/schema.ts'
 import { TaskLogs, TasksSection } from './tasks-section.ts'
 
@@ -16,7 +16,7 @@ type Row = {
 const FINISHED = ['INFO: Starting Backup of VM 100 (qemu)', 'INFO: Finished Backup of VM 100 (00:00:20)', 'TASK OK']
 
 /** Creates two endpoints of one cluster. `log` returns the log of a task. */
-function cluster(log: (upid: string, start: number) => readonly string[] | Answer = () => FINISHED) {
+function cluster(log: (upid: string, start: number) => readonly string[] | ScriptedResponse = () => FINISHED) {
   const clock = new ManualClock()
   const nowS = clock.now().wallMs / 1000
   const state = { rows: [] as Row[] }
@@ -25,7 +25,7 @@ function cluster(log: (upid: string, start: number) => readonly string[] | Answe
     const upid = decodeURIComponent(/tasks\/([^/]+)\/log$/.exec(path)?.[1] ?? '')
     if (upid === '') return { data: state.rows }
     const answer = log(upid, Number(params.start))
-    return Array.isArray(answer) ? { data: answer.map((t, n) => ({ n: n + 1, t })) } : (answer as Answer)
+    return Array.isArray(answer) ? { data: answer.map((t, n) => ({ n: n + 1, t })) } : (answer as ScriptedResponse)
   })
   const sections = [new TasksSection(logs), new TasksSection(logs)]
   const look = async (which = 0): Promise<readonly Task[]> => {

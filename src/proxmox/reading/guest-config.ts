@@ -1,17 +1,28 @@
 import { isIP } from 'node:net'
 import type { GuestConfig } from '../../core/cluster/types.ts'
-import { flag, maybeAmount, maybeNumber, maybeText, optional, type Row, row, rows, settings, text } from './loose.ts'
+import {
+  flag,
+  maybeAmount,
+  maybeNumber,
+  maybeText,
+  optional,
+  parsePropertyString,
+  type Row,
+  row,
+  rows,
+  text,
+} from './loose.ts'
 
 /** Parses `GET /nodes/{node}/qemu/{vmid}/config` and its `lxc` equivalent. */
 export function readGuestConfig(data: unknown): GuestConfig | undefined {
   const given = row(data)
   if (given === undefined) return undefined
-  const startup = settings(text(given.startup), 'order')
+  const startup = parsePropertyString(text(given.startup), 'order')
   const watchdog = maybeText(given.watchdog)
   return {
     onboot: flag(given.onboot),
     ...(typeof given.ostype === 'string' && { ostype: given.ostype }),
-    agent: flag(settings(text(given.agent), 'enabled').enabled),
+    agent: flag(parsePropertyString(text(given.agent), 'enabled').enabled),
     addresses: addressesOfConfig(given),
     storages: storagesOfConfig(given),
     ...optional('order', maybeNumber(startup.order)),
@@ -19,7 +30,7 @@ export function readGuestConfig(data: unknown): GuestConfig | undefined {
     ...optional('downS', maybeAmount(startup.down)),
     ...optional('lock', maybeText(given.lock)),
     // The value looks like `creation-qemu=11.0.2,ctime=1797553297`.
-    ...optional('createdS', maybeNumber(settings(text(given.meta), 'meta').ctime)),
+    ...optional('createdS', maybeNumber(parsePropertyString(text(given.meta), 'meta').ctime)),
     // The model may appear without the `model=` key.
     ...optional('watchdog', watchdog === undefined || /(?:^|,)model=/.test(watchdog) ? watchdog : `model=${watchdog}`),
   }
@@ -45,7 +56,7 @@ function addressesOfConfig(config: Row): readonly string[] {
   const found = Object.entries(config)
     .filter(([name]) => /^(?:ipconfig|net)\d+$/.test(name))
     .flatMap(([, value]) => {
-      const { ip, ip6 } = settings(text(value), 'model')
+      const { ip, ip6 } = parsePropertyString(text(value), 'model')
       return [ip, ip6]
     })
   return addresses(found)

@@ -15,12 +15,12 @@ export function readHa(current: unknown, manager: unknown): HaStatus | undefined
   const [master] = of('master')
   const [fencing] = of('fencing')
   const lrmStates = row(row(manager)?.lrm_status) ?? {}
-  const services = of('service').flatMap(service)
-  const isBusy = (node: string) => services.some((each) => each.node === node && !AT_REST.has(each.state))
+  const services = of('service').flatMap(readHaService)
+  const isBusy = (node: string) => services.some((each) => each.node === node && !INACTIVE_STATES.has(each.state))
   return {
     quorate: flag(quorum?.quorate),
     armed: ARMED.find((each) => each === fencing?.['armed-state']) ?? 'unknown',
-    lrms: of('lrm').map((item) => lrm(item, row(lrmStates[text(item.node)]), isBusy(text(item.node)))),
+    lrms: of('lrm').map((item) => readLrm(item, row(lrmStates[text(item.node)]), isBusy(text(item.node)))),
     services,
     nodeStates: nodeStates(manager),
     ...optional('maintenanceWanted', maintenanceWanted(manager)),
@@ -36,7 +36,7 @@ export function readHa(current: unknown, manager: unknown): HaStatus | undefined
  * Parses an LRM status such as `pve3 (old timestamp - dead?, watchdog standby, Fri Nov 20 18:47:26 2026)`. The watchdog
  * part is missing before pve-ha-manager 5.1.3. `given` is the status that the LRM itself wrote.
  */
-function lrm(item: Row, given: Row | undefined, isBusy: boolean): Lrm {
+function readLrm(item: Row, given: Row | undefined, isBusy: boolean): Lrm {
   const words = text(item.status)
   const [first = ''] = (/\((.*)\)/.exec(words)?.[1] ?? '').split(', ')
   const dead = /old timestamp|dead\?/.test(first)
@@ -47,7 +47,7 @@ function lrm(item: Row, given: Row | undefined, isBusy: boolean): Lrm {
     timestampS: number(item.timestamp),
     state: isVague ? (agent ?? 'unknown') : first || 'unknown',
     dead,
-    watchdog: holds(agent ?? first, words, dead, isBusy),
+    watchdog: lrmWatchdogState(agent ?? first, words, dead, isBusy),
     words,
     ...optional('mode', maybeText(given?.mode)),
   }
@@ -62,7 +62,7 @@ function lrm(item: Row, given: Row | undefined, isBusy: boolean): Lrm {
  * It is used only if the state is unknown, because it can mislead. It says `standby` or `released` for an LRM that has
  * lost its lock and is about to be reset, and `active` for one in maintenance that has closed its watchdog.
  */
-function holds(agent: string, words: string, dead: boolean, isBusy: boolean): Lrm['watchdog'] {
+function lrmWatchdogState(agent: string, words: string, dead: boolean, isBusy: boolean): Lrm['watchdog'] {
   switch (agent) {
     case 'idle':
     case 'wait_for_agent_lock':
@@ -80,9 +80,9 @@ function holds(agent: string, words: string, dead: boolean, isBusy: boolean): Lr
 }
 
 /** The states in which HA does not count a service as active (count_active_services in PVE/HA/Tools.pm). */
-const AT_REST = new Set(['stopped', 'freeze', 'error', 'request_start', 'ignored'])
+const INACTIVE_STATES = new Set(['stopped', 'freeze', 'error', 'request_start', 'ignored'])
 
-function service(item: Row): HaService[] {
+function readHaService(item: Row): HaService[] {
   const sid = maybeText(item.sid) ?? text(item.id).replace(/^service:/, '')
   if (sid === '') return []
   const state = maybeText(item.crm_state) ?? maybeText(item.state) ?? 'unknown'

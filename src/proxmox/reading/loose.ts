@@ -55,7 +55,7 @@ export function optional<K extends string, V>(key: K, value: V | undefined): { r
 }
 
 /** Parses a Proxmox property string such as `a=1,b=2`. A value without a key is stored under `first`. */
-export function settings(value: string, first: string): Readonly<Record<string, string>> {
+export function parsePropertyString(value: string, first: string): Readonly<Record<string, string>> {
   const pairs = value.split(',').map((part): [string, string] => {
     const at = part.indexOf('=')
     return at === -1 ? [first, part.trim()] : [part.slice(0, at).trim(), part.slice(at + 1).trim()]

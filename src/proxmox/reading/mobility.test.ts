@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { readConfinement, readMobility } from './mobility.ts'
+import { readAllowedNodes, readMobility } from './mobility.ts'
 
 test('a local CD, a host disk and a mapped device prevent a VM from migrating, but cloud-init and a migratable device do not', () => {
   const mobility = readMobility(
@@ -40,6 +40,6 @@ test('devices and bind mounts prevent a container from migrating, unless every n
 test('only an active strict HA rule restricts a guest, and rules of unknown types are ignored', () => {
   const rule = { type: 'node-affinity', resources: 'vm:100,vm:1000', nodes: 'pve1:2,pve2', strict: 1 }
   const others = [{ type: 'new' }, { ...rule, strict: 0 }, { ...rule, disable: 1 }, { ...rule, errors: {} }]
-  expect(readConfinement('vm:100', others)).toBeUndefined()
-  expect(readConfinement('vm:100', [...others, rule])).toEqual(['pve1', 'pve2'])
+  expect(readAllowedNodes('vm:100', others)).toBeUndefined()
+  expect(readAllowedNodes('vm:100', [...others, rule])).toEqual(['pve1', 'pve2'])
 })

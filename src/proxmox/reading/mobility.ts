@@ -1,12 +1,12 @@
-import type { Mobility, Volume } from '../../core/state/features/update-observation.ts'
+import type { MigrationConstraints, Volume } from '../../core/state/features/update-observation.ts'
 import { readGuestConfig } from './guest-config.ts'
-import { flag, type Row, row, rows, settings, text } from './loose.ts'
+import { flag, parsePropertyString, type Row, row, rows, text } from './loose.ts'
 
 /**
  * Parses a guest's configuration and `GET .../migrate` (`migrate_vm_precondition` in qemu-server 9.2.6 and
  * pve-container 6.1.10). For a container, that precheck covers only HA rules and is missing in older versions.
  */
-export function readMobility(config: unknown, precheck: unknown): Mobility | undefined {
+export function readMobility(config: unknown, precheck: unknown): MigrationConstraints | undefined {
   const [given, check, read] = [row(config), row(precheck), readGuestConfig(config)]
   if (given === undefined || check === undefined || read === undefined) return undefined
   const disks = rows(check.local_disks) ?? []
@@ -16,7 +16,7 @@ export function readMobility(config: unknown, precheck: unknown): Mobility | und
   // The list also contains the allowed nodes, each as `{}`.
   const refused = Object.entries(row(check.not_allowed_nodes ?? check['not-allowed-nodes']) ?? {})
   return {
-    ties: [...deviceTies(check), ...disks.flatMap(diskTies), ...containerTies(given)],
+    ties: [...deviceBlockers(check), ...disks.flatMap(diskBlockers), ...containerBlockers(given)],
     storages: [...new Set([...(read.storages ?? []), ...storages])],
     refusedBy: Object.fromEntries(
       refused.flatMap(([node, why]) => refusals(row(why) ?? {}).map((each) => [node, each])),
@@ -53,7 +53,7 @@ export function readVolumes(
   const takeAll = (config: unknown, isSnapshot: boolean) => {
     for (const [key, value] of Object.entries(row(config) ?? {})) {
       if (!VOLUME_KEY.test(key) || (isSnapshot && key.startsWith('unused'))) continue
-      const { file = '', volume = file, replicate } = settings(text(value), 'volume')
+      const { file = '', volume = file, replicate } = parsePropertyString(text(value), 'volume')
       take(volume, isSnapshot, replicate)
     }
   }
@@ -74,13 +74,13 @@ function texts(value: unknown): readonly string[] {
  * Lists the devices that prevent migration. A mapped device can be live-migrated only if its mapping allows it
  * (`prepare` in PVE/QemuMigrate.pm).
  */
-function deviceTies(check: Row): readonly string[] {
+function deviceBlockers(check: Row): readonly string[] {
   const info = row(check['mapped-resource-info']) ?? {}
   const mapped = texts(check['mapped-resources']).filter((key) => !flag(row(info[key])?.['live-migration']))
   return [...texts(check.local_resources), ...mapped].map((key) => `local device ${key}`)
 }
 
-function diskTies(disk: Row): readonly string[] {
+function diskBlockers(disk: Row): readonly string[] {
   const volume = text(disk.volid)
   if (flag(disk.cdrom)) return /vm-\d+-cloudinit/.test(volume) ? [] : [`local CD ${volume}`]
   return volume.startsWith('/') ? [`host disk ${volume}`] : []
@@ -90,10 +90,10 @@ function diskTies(disk: Row): readonly string[] {
  * Lists what ties a container to its node. Proxmox refuses to migrate bind mounts (PVE/LXC/Migrate.pm). It does not
  * check devices, so such a container migrates and then fails to start.
  */
-function containerTies(config: Row): readonly string[] {
+function containerBlockers(config: Row): readonly string[] {
   const hasRawMount = Array.isArray(config.lxc) && config.lxc.some((entry) => isHostMount(texts(entry)))
   const ties = Object.entries(config).flatMap(([key, value]) => {
-    const { volume = '', path = volume, shared } = settings(text(value), 'volume')
+    const { volume = '', path = volume, shared } = parsePropertyString(text(value), 'volume')
     if (/^dev\d+$/.test(key)) return isOnEveryNode(path) ? [] : [`local device ${key}`]
     return /^(?:mp\d+|rootfs)$/.test(key) && volume.startsWith('/') && !flag(shared) ? [`bind mount ${key}`] : []
   })
@@ -125,7 +125,7 @@ function refusals(why: Row): readonly string[] {
  * Returns the nodes to which a strict rule in `GET /cluster/ha/rules` restricts a service (PVE/API2/HA/Rules.pm,
  * pve-ha-manager 5.2.0). HA ignores a rule that has errors.
  */
-export function readConfinement(sid: string, rules: unknown): readonly string[] | undefined {
+export function readAllowedNodes(sid: string, rules: unknown): readonly string[] | undefined {
   const inForce = (rows(rules) ?? []).filter(({ disable, errors }) => !flag(disable) && errors === undefined)
   return nodesOf(inForce.find(({ strict, resources }) => flag(strict) && text(resources).split(',').includes(sid)))
 }
@@ -134,7 +134,7 @@ export function readConfinement(sid: string, rules: unknown): readonly string[] 
  * Returns the nodes of a service's restricted HA group before Proxmox VE 9, from `GET /cluster/ha/resources` and
  * `/cluster/ha/groups`.
  */
-export function readGroupConfinement(sid: string, resources: unknown, groups: unknown): readonly string[] | undefined {
+export function readGroupAllowedNodes(sid: string, resources: unknown, groups: unknown): readonly string[] | undefined {
   const name = rows(resources)?.find((resource) => resource.sid === sid)?.group
   return nodesOf(rows(groups)?.find(({ group, restricted }) => group === name && flag(restricted)))
 }

@@ -22,7 +22,7 @@ export function readReplication(data: unknown): readonly Replication[] | undefin
       durationS: number(row.duration),
       ...optional('error', maybeText(row.error)),
       ...optional('schedule', maybeText(row.schedule)),
-      ...optional('idle', idle(row)),
+      ...optional('idle', idleReason(row)),
     }
     return [job]
   })
@@ -32,7 +32,7 @@ export function readReplication(data: unknown): readonly Replication[] | undefin
  * Returns why a job does not run. If `remove_job` is set (`local` or `full`), the job is deleted once its copies are
  * removed.
  */
-function idle(row: Row): Replication['idle'] {
+function idleReason(row: Row): Replication['idle'] {
   if (maybeText(row.remove_job) !== undefined) return 'being removed'
   return flag(row.disable) ? 'disabled' : undefined
 }

@@ -61,10 +61,10 @@ function endOf(lines: readonly string[]): string | undefined {
   return word === 'OK' ? 'OK' : word === 'ERROR' ? rest : `WARNINGS: ${rest}`
 }
 
-const COMPLAINT =
+const ERROR_LINE =
   /^\[[\w.-]+\] |^(?:kvm|qemu[\w-]*):|error|fail|can't|cannot|could not|unable|denied|refused|no space|no such/i
 /** Successful migrations also log these lines. */
-const HARMLESS =
+const HARMLESS_LINE =
   /^(?:checking\/canceling old backup job|conntrack state migration|TASK |no content$|unable to open file)/
 const LINES_BEFORE_ERROR = 8
 const MAX_QUOTED_LINES = 3
@@ -78,10 +78,10 @@ const MAX_QUOTED_LENGTH = 240
 export function readFailure(log: readonly string[], status: string): string | undefined {
   const lines = log
     .map((line) => line.replace(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d /, '').trim())
-    .filter((line) => line !== '' && !HARMLESS.test(line) && !status.includes(line))
+    .filter((line) => line !== '' && !HARMLESS_LINE.test(line) && !status.includes(line))
   const first = lines.findIndex((line) => line.startsWith('ERROR:'))
   const near = (first < 0 ? lines : lines.slice(0, first + 1)).slice(-LINES_BEFORE_ERROR)
-  const complaints = near.filter((line) => COMPLAINT.test(line))
+  const complaints = near.filter((line) => ERROR_LINE.test(line))
   const quoted = complaints.length > 0 ? [...new Set(complaints)].slice(-MAX_QUOTED_LINES) : near.slice(-1)
   if (quoted.length === 0) return undefined
   return quoted.map((line) => line.replace(/^ERROR: /, '').slice(0, MAX_QUOTED_LENGTH)).join('; ')

@@ -1,4 +1,4 @@
-import { deviceOf, type VmSample, type WatchdogSettings } from '../../core/state/features/guests.ts'
+import { parseWatchdogSetting, type VmSample, type WatchdogSettings } from '../../core/state/features/guests.ts'
 import { maybeNumber, maybeText, number, row, rows, text } from './loose.ts'
 
 /** Parses `GET .../status/current`, or a row of `GET /nodes/{node}/qemu?full=1` (`vmstatus` in PVE/QemuServer.pm). */
@@ -29,7 +29,7 @@ export function readWatchdogSettings(data: unknown): WatchdogSettings | undefine
   const all = rows(data)
   if (all === undefined) return undefined
   const { value, pending, delete: deleted } = all.find(({ key }) => key === 'watchdog') ?? {}
-  const device = (setting: unknown) => (text(setting) === '' ? undefined : deviceOf(text(setting)))
+  const device = (setting: unknown) => (text(setting) === '' ? undefined : parseWatchdogSetting(text(setting)))
   return {
     current: device(value),
     next: number(deleted) > 0 ? undefined : device(pending ?? value),

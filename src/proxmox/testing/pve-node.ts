@@ -1,4 +1,4 @@
-import type { Answer, Asked } from './pve-server.ts'
+import type { ReceivedRequest, ScriptedResponse } from './pve-server.ts'
 import { recorded, recordedText } from './recorded.ts'
 
 type Row = Record<string, unknown>
@@ -7,11 +7,14 @@ type Row = Record<string, unknown>
  * Returns a script that responds like the given node (pve1, pve2 or pve3) of the recorded cluster. All nodes reuse the
  * responses recorded on pve1.
  */
-export function pveNode(node: string, changes: (asked: Asked) => Answer | undefined = () => undefined) {
-  return (asked: Asked): Answer | undefined => changes(asked) ?? plain(node, asked)
+export function pveNode(
+  node: string,
+  changes: (asked: ReceivedRequest) => ScriptedResponse | undefined = () => undefined,
+) {
+  return (asked: ReceivedRequest): ScriptedResponse | undefined => changes(asked) ?? defaultResponse(node, asked)
 }
 
-function plain(node: string, { method, path }: Asked): Answer | undefined {
+function defaultResponse(node: string, { method, path }: ReceivedRequest): ScriptedResponse | undefined {
   if (method !== 'GET') return undefined
   const own = path.replace(`/nodes/${node}`, '/nodes/pve1')
   switch (own) {

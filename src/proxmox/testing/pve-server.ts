@@ -4,7 +4,7 @@ import type { AddressInfo, Socket } from 'node:net'
 import { gzipSync } from 'node:zlib'
 import { violations } from './schema.ts'
 
-export type Asked = {
+export type ReceivedRequest = {
   readonly method: string
   /** The percent-encoded path without `/api2/json`. */
   readonly path: string
@@ -14,7 +14,7 @@ export type Asked = {
   readonly connection: number
 }
 
-export type Answer = {
+export type ScriptedResponse = {
   readonly status?: number
   readonly reason?: string
   readonly headers?: Readonly<Record<string, string>>
@@ -31,11 +31,11 @@ export type Answer = {
 }
 
 /** Returns the response to a request, or undefined to respond as pveproxy does to an unknown call. */
-export type Script = (asked: Asked) => Answer | undefined
+export type Script = (asked: ReceivedRequest) => ScriptedResponse | undefined
 
 /** A scripted Proxmox API server that records every request that violates the API schema. */
 export class PveServer {
-  readonly asked: Asked[] = []
+  readonly asked: ReceivedRequest[] = []
   readonly violations: string[] = []
   script: Script
   #server: Server
@@ -67,7 +67,7 @@ export class PveServer {
   }
 
   /** Returns the requests that were made for a path. */
-  askedFor(path: string): readonly Asked[] {
+  askedFor(path: string): readonly ReceivedRequest[] {
     return this.asked.filter((each) => each.path === path)
   }
 
@@ -94,7 +94,7 @@ export class PveServer {
     const [target = '', query = ''] = (request.url ?? '').split('?')
     const raw = request.method !== 'GET' ? form : query
     if (/[; ]|=[^&]*=/.test(raw)) this.violations.push(`${raw} is not percent-encoded`)
-    const asked: Asked = {
+    const asked: ReceivedRequest = {
       method: request.method ?? '',
       path: target.replace(/^\/api2\/json/, ''),
       params: Object.fromEntries(new URLSearchParams(raw)),
@@ -107,7 +107,7 @@ export class PveServer {
   }
 }
 
-async function reply(response: ServerResponse, answer: Answer): Promise<void> {
+async function reply(response: ServerResponse, answer: ScriptedResponse): Promise<void> {
   await answer.after
   if (response.destroyed) return
   if (answer.hangUp === true) {

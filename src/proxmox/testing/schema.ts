@@ -33,7 +33,7 @@ export function violations(method: string, path: string, params: Readonly<Record
   const wrong = Object.entries(all).flatMap(([name, value]) => {
     const property = declared[name]
     if (property === undefined) return [`${method} ${found.path} has no parameter ${name}`]
-    return complaints(property, value).map((why) => `${method} ${found.path}: ${name}=${value} ${why}`)
+    return propertyViolations(property, value).map((why) => `${method} ${found.path}: ${name}=${value} ${why}`)
   })
   const missing = Object.entries(declared)
     .filter(([name, property]) => property.optional !== 1 && !(name in all))
@@ -57,7 +57,7 @@ function template(path: string): { readonly path: string; readonly values: Recor
   return fits.sort((a, b) => Object.keys(a.values).length - Object.keys(b.values).length)[0]
 }
 
-function complaints(property: Property, value: string): string[] {
+function propertyViolations(property: Property, value: string): string[] {
   const wrong: string[] = []
   const { type, minimum, maximum, maxLength, pattern, format } = property
   if (type === 'integer' && !/^-?\d+$/.test(value)) wrong.push('is not an integer')

@@ -8,7 +8,7 @@ import { md5, PACKAGE } from './deb.ts'
 export const SETTINGS_FILE = `/etc/default/${PACKAGE}`
 
 /** The state of the package on a node. */
-export type Installed = {
+export type InstalledPackage = {
   /** The dpkg state, such as `installed`, `not-installed`, `config-files` or `half-configured`. */
   readonly state: string
   readonly version?: string
@@ -26,20 +26,20 @@ export type PartStatus = { readonly level: 'ok' | 'off' | 'warning'; readonly pa
 
 type Lines = Result<{ lines: readonly string[] }, ShellFailure>
 
-const LOOK_MS = 120_000
+const INSPECT_TIMEOUT_MS = 120_000
 /** The timeout is long because pinning interface names rebuilds the initramfs of every kernel. */
-const CHANGE_MS = 900_000
+const CHANGE_TIMEOUT_MS = 900_000
 const BEGIN = `begin ${PACKAGE}`
 const END = `end ${PACKAGE}`
 
-const LOOK = `dpkg-query -W -f 'state \${db:Status-Status}\\nversion \${Version}\\n' ${PACKAGE} 2>/dev/null || true
+const INSPECT_SCRIPT = `dpkg-query -W -f 'state \${db:Status-Status}\\nversion \${Version}\\n' ${PACKAGE} 2>/dev/null || true
 pveversion 2>/dev/null | sed -n 's,^pve-manager/\\([0-9]*\\).*,pve \\1,p'
 echo "client \${SSH_CONNECTION%% *}"
 echo "settings $(base64 -w 0 ${SETTINGS_FILE} 2>/dev/null)"
 dpkg-query -L ${PACKAGE} 2>/dev/null | xargs -r -d '\\n' md5sum 2>/dev/null | sed 's/^/sum /'`
 
 /** Output goes to a file first, so that a lost connection does not stop dpkg halfway. */
-const CHANGE = `trap '' HUP
+const CHANGE_PRELUDE = `trap '' HUP
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 step() {
@@ -61,8 +61,8 @@ export class RemotePackage {
     this.#node = node
   }
 
-  async look(): Promise<Result<Installed, ShellFailure>> {
-    const ran = await this.#run(LOOK, LOOK_MS)
+  async look(): Promise<Result<InstalledPackage, ShellFailure>> {
+    const ran = await this.#run(INSPECT_SCRIPT, INSPECT_TIMEOUT_MS)
     if (!ran.ok) return ran
     const all = (key: string) =>
       ran.lines.filter((line) => line.startsWith(`${key} `)).map((line) => line.slice(key.length + 1))
@@ -78,7 +78,7 @@ export class RemotePackage {
   }
 
   async status(): Promise<Result<{ parts: readonly PartStatus[] }, ShellFailure>> {
-    const ran = await this.#run(`${PACKAGE} status 2>&1 || true`, LOOK_MS)
+    const ran = await this.#run(`${PACKAGE} status 2>&1 || true`, INSPECT_TIMEOUT_MS)
     if (!ran.ok) return ran
     const parts = ran.lines.map((line) => {
       const [, level = 'warning', part = 'package', text = line] = /^(ok|off|warning) +(\S+) +(.*)$/.exec(line) ?? []
@@ -91,7 +91,7 @@ export class RemotePackage {
    * Installs `deb` if it is given, then writes and applies `settings`. `seen` is the state from which the diff was
    * computed.
    */
-  write(seen: Installed, settings: string, deb?: Buffer): Promise<Lines> {
+  write(seen: InstalledPackage, settings: string, deb?: Buffer): Promise<Lines> {
     const unchanged = `[ "$(cat ${SETTINGS_FILE} 2>/dev/null | md5sum)" = '${md5(seen.settings)}  -' ] ||
   refuse '${SETTINGS_FILE} has changed since the diff was shown; run the command again'`
     const store = `printf %s ${shellWord(settings)} >${SETTINGS_FILE}.new\nmv -f ${SETTINGS_FILE}.new ${SETTINGS_FILE}`
@@ -111,7 +111,7 @@ export class RemotePackage {
   }
 
   async #change(steps: readonly string[]): Promise<Lines> {
-    const ran = await this.#run([CHANGE, ...steps, 'cat "$work/log"'].join('\n'), CHANGE_MS)
+    const ran = await this.#run([CHANGE_PRELUDE, ...steps, 'cat "$work/log"'].join('\n'), CHANGE_TIMEOUT_MS)
     return ran.ok ? { ok: true, lines: ran.lines.filter((line) => !DPKG_PROGRESS.test(line)) } : ran
   }
 

@@ -1,4 +1,4 @@
-import { firstFew, type Report } from './report.ts'
+import { firstFew, type ScriptReport } from './report.ts'
 
 /** Explains why apt failed on `node` and how to fix it, based on its output (apt 2.6, dpkg 1.21, LC_ALL=C). */
 export function explainApt(node: string, lines: readonly string[]): string {
@@ -30,7 +30,7 @@ export function explainApt(node: string, lines: readonly string[]): string {
 }
 
 /** Explains why the simulated upgrade must not run unattended, or returns undefined if it is safe. */
-export function explainHazard(node: string, report: Report): string | undefined {
+export function explainHazard(node: string, report: ScriptReport): string | undefined {
   const hazards = report.rows('hazard')
   if (hazards.length === 0) return undefined
   if (hazards.some(([kind]) => kind === 'release')) {

@@ -1,7 +1,7 @@
 import type { HostFacts, UpgradeUnit } from '../../core/state/features/update-host.ts'
 import { explainApt, explainHazard } from './apt-failures.ts'
 import { hostProblems, unitOf } from './problems.ts'
-import { firstFew, type Report } from './report.ts'
+import { firstFew, type ScriptReport } from './report.ts'
 
 const STAGES = new Map([
   ['wait', 'Waiting for another apt or dpkg'],
@@ -12,7 +12,7 @@ const STAGES = new Map([
 ])
 
 /** Parses the output of `inspect`. Returns undefined if it is incomplete. */
-export function readFacts(node: string, report: Report): HostFacts | undefined {
+export function readFacts(node: string, report: ScriptReport): HostFacts | undefined {
   const [bootId, runningKernel, nextKernel] = ['boot-id', 'running', 'next'].map((key) => report.one(key))
   if (!bootId || !runningKernel || !nextKernel) return undefined
   const [loader, noOneShot, fallbackKernel] = ['loader', 'no-one-shot', 'fallback'].map((key) => report.one(key))
@@ -37,7 +37,7 @@ export function readFacts(node: string, report: Report): HostFacts | undefined {
   }
 }
 
-function servicesDown(report: Report): string[] {
+function servicesDown(report: ScriptReport): string[] {
   if (!report.has('unit')) return ['systemd']
   return [
     ...['pve-cluster', 'pvedaemon', 'pveproxy', 'pvestatd'],
@@ -47,7 +47,7 @@ function servicesDown(report: Report): string[] {
   ].filter((name) => unitOf(report, name).enabled && !unitOf(report, name).active)
 }
 
-function readUpgrade(node: string, report: Report): UpgradeUnit {
+function readUpgrade(node: string, report: ScriptReport): UpgradeUnit {
   const state = report.one('upgrade')
   switch (state) {
     case 'missing':

@@ -11,7 +11,7 @@ import type { SshSettings } from '../settings.ts'
 import { explainApt } from './apt-failures.ts'
 import { readFacts } from './facts.ts'
 import { readPending } from './pending.ts'
-import { Report } from './report.ts'
+import { ScriptReport } from './report.ts'
 
 export type UpdaterParts = {
   /** The OpenSSH client, given as a path or as a name in PATH. */
@@ -47,12 +47,12 @@ export function createHostUpdater(cluster: string, settings: SshSettings, parts:
     words: readonly string[],
     limitMs: number,
     signal: AbortSignal | undefined,
-  ): Promise<Result<{ report: Report }, ShellFailure>> {
+  ): Promise<Result<{ report: ScriptReport }, ShellFailure>> {
     const options = { program: parts.program, timeoutMs: parts.timeoutMs ?? limitMs, maxOutputBytes: MAX_OUTPUT_BYTES }
     const ran = await runScript(settings, node, script(words), { ...options, signal })
     if (!ran.ok) return ran
     const answer = /^--- begin\n(.*)^--- end$/ms.exec(ran.stdout)?.[1]
-    return answer === undefined ? unexpectedOutput(node) : { ok: true, report: new Report(answer) }
+    return answer === undefined ? unexpectedOutput(node) : { ok: true, report: new ScriptReport(answer) }
   }
 
   return {

@@ -1,7 +1,7 @@
 import type { HostProblem, PendingUpgrade } from '../../core/state/features/update-host.ts'
 import { explainHazard } from './apt-failures.ts'
 import { spaceProblems } from './problems.ts'
-import { firstFew, type Report } from './report.ts'
+import { firstFew, type ScriptReport } from './report.ts'
 
 /** The initramfs is built on the host, so apt does not include it in its size estimate. */
 const BOOT_MB_PER_KERNEL = 100
@@ -12,7 +12,7 @@ const KERNEL_PACKAGE = /^(?:(?:proxmox|pve)-kernel|linux-image)-(\d+\.\d+\.\d+.*
 /**
  * Parses the output of `check`, in which apt prints `Inst NAME [FROM] (TO ORIGIN [ARCH])` and `Remv NAME [VERSION]`.
  */
-export function readPending(node: string, report: Report): PendingUpgrade {
+export function readPending(node: string, report: ScriptReport): PendingUpgrade {
   const packages = report.all('Inst').flatMap((line) => {
     const [, name, from, to] = /^(\S+) (?:\[(\S+)\] )?\((\S+)/.exec(line) ?? []
     return name && to ? [{ name, ...(from && { from }), to }] : []
@@ -35,7 +35,7 @@ export function readPending(node: string, report: Report): PendingUpgrade {
   }
 }
 
-function removals(node: string, report: Report): HostProblem[] {
+function removals(node: string, report: ScriptReport): HostProblem[] {
   const hazard = explainHazard(node, report)
   if (hazard) return [{ code: 'unsafe-upgrade', blocks: 'upgrade', sentence: hazard }]
   const names = [...report.rows('Remv'), ...report.rows('Purg')].map(([name = '']) => name)
@@ -43,7 +43,7 @@ function removals(node: string, report: Report): HostProblem[] {
   return [{ code: 'removals', blocks: 'nothing', sentence: `The upgrade removes ${firstFew(names)} from ${node}.` }]
 }
 
-function renames(node: string, report: Report, kernel: string): HostProblem[] {
+function renames(node: string, report: ScriptReport, kernel: string): HostProblem[] {
   const series = (release = '') => release.split('.', 2).join('.')
   if (!report.has('unpinned') || series(kernel) === series(report.one('running'))) return []
   const sentence = `Kernel ${series(kernel)} may rename ${firstFew(report.all('unpinned'))} and leave ${node} without a network. Pin the names first, with pve-network-interface-pinning or a systemd .link file.`
@@ -55,7 +55,7 @@ function newer(one: string, other: string): string {
   return sortable(other) > sortable(one) ? other : one
 }
 
-function sizeMb(report: Report, pattern: RegExp): number {
+function sizeMb(report: ScriptReport, pattern: RegExp): number {
   const [, amount = '0', unit = ''] = pattern.exec(report.all('size').join('\n')) ?? []
   return Number(amount) * (MB_PER_UNIT[unit] ?? 0)
 }

@@ -1,11 +1,11 @@
 import type { HostProblem } from '../../core/state/features/update-host.ts'
-import { firstFew, type Report } from './report.ts'
+import { firstFew, type ScriptReport } from './report.ts'
 
 /** The space that must stay free on each file system for dpkg's database and for logs. */
 const MIN_FREE_MB = 50
 
 /** Returns the problems that currently affect upgrading or rebooting a host. */
-export function hostProblems(node: string, report: Report): HostProblem[] {
+export function hostProblems(node: string, report: ScriptReport): HostProblem[] {
   const found = RULES.flatMap(({ code, blocks, explain }) => {
     const sentence = explain(node, report)
     return sentence === false ? [] : [{ code, blocks, sentence }]
@@ -17,7 +17,11 @@ export function hostProblems(node: string, report: Report): HostProblem[] {
  * Reports the file systems that lack space. `neededMb` is keyed by directory, and directories on one file system add
  * up.
  */
-export function spaceProblems(node: string, report: Report, neededMb: Readonly<Record<string, number>>): HostProblem[] {
+export function spaceProblems(
+  node: string,
+  report: ScriptReport,
+  neededMb: Readonly<Record<string, number>>,
+): HostProblem[] {
   return [...Map.groupBy(report.rows('space'), ([, , mount]) => mount)].flatMap(([mount, rows]) => {
     const free = Math.floor((Number(rows[0]?.[1]) * 1024) / 1e6)
     const needed = Math.ceil(rows.reduce((sum, [folder = '']) => sum + (neededMb[folder] ?? 0), MIN_FREE_MB))
@@ -27,12 +31,12 @@ export function spaceProblems(node: string, report: Report, neededMb: Readonly<R
   })
 }
 
-export function unitOf(report: Report, name: string) {
+export function unitOf(report: ScriptReport, name: string) {
   const [, state, file] = report.rows('unit').find(([id]) => id === name) ?? []
   return { active: state === 'active', enabled: file === 'enabled', masked: file === 'masked' }
 }
 
-type Rule = Omit<HostProblem, 'sentence'> & { readonly explain: (node: string, report: Report) => string | false }
+type Rule = Omit<HostProblem, 'sentence'> & { readonly explain: (node: string, report: ScriptReport) => string | false }
 
 const RULES: readonly Rule[] = [
   {
@@ -46,7 +50,7 @@ const RULES: readonly Rule[] = [
     code: 'unattended-upgrades',
     blocks: 'upgrade',
     explain: (node, report) =>
-      upgradesItself(report) &&
+      hasUnattendedUpgrades(report) &&
       `unattended-upgrades is enabled on ${node} and could restart its services while another host is down. Turn it off with 'dpkg-reconfigure unattended-upgrades'.`,
   },
   {
@@ -74,7 +78,7 @@ const RULES: readonly Rule[] = [
   },
 ]
 
-function upgradesItself(report: Report): boolean {
+function hasUnattendedUpgrades(report: ScriptReport): boolean {
   const settings = report.all('unattended')
   const timer = unitOf(report, 'apt-daily-upgrade.timer')
   const hasInterval = settings.some((setting) => /^interval='(?!0?')/.test(setting))
@@ -85,7 +89,7 @@ function upgradesItself(report: Report): boolean {
  * Explains missing DKMS modules. dkms 3 prints `NAME/VERSION, KERNEL, ARCH: installed`, and dkms 2 uses a comma instead
  * of the slash. dkms may exit with 0 after an error.
  */
-function explainDkms(node: string, report: Report): string | false {
+function explainDkms(node: string, report: ScriptReport): string | false {
   const lines = report.all('dkms')
   const next = report.one('next')
   if (lines.some((line) => line.startsWith('Error!'))) {
@@ -102,7 +106,7 @@ function explainDkms(node: string, report: Report): string | false {
   )
 }
 
-function explainNetworking(node: string, report: Report): string | false {
+function explainNetworking(node: string, report: ScriptReport): string | false {
   if (!report.has('unit')) return `systemd on ${node} is not responding. Check 'systemctl status' there.`
   if (!unitOf(report, 'networking').enabled) {
     const isReplaced = ['systemd-networkd', 'NetworkManager'].some((name) => unitOf(report, name).enabled)

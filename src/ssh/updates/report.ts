@@ -3,7 +3,7 @@ import { list } from '../../core/phrase.ts'
 const MAX_NAMED = 5
 
 /** The `KEY VALUE` lines that a script in host-scripts/ printed, with control characters removed. */
-export class Report {
+export class ScriptReport {
   readonly #values = new Map<string, string[]>()
 
   constructor(output: string) {

@@ -3,14 +3,14 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Incoming } from '../../core/alert-catalog/types.ts'
+import type { InboxItem } from '../../core/alert-catalog/types.ts'
 import { failure } from '../../core/result.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import { openOffline } from '../offline.ts'
 import { atOf, openOrFail, putHost, removeDirectory, sampleEvent, temporaryDirectory } from '../samples.ts'
 import type { Store } from '../store.ts'
 import { unavailableStore } from '../unavailable.ts'
-import { alertsInMemory, alertUpdate, incident, note, within } from './samples.ts'
+import { alertsInMemory, alertUpdate, incident, note, transactOrThrow } from './samples.ts'
 
 let directory: string
 let store: Store
@@ -23,7 +23,7 @@ afterEach(() => {
   removeDirectory(directory)
 })
 
-const inbox = () => within(store.alerts, (rows) => rows.inbox(10_000))
+const inbox = () => transactOrThrow(store.alerts, (rows) => rows.inbox(10_000))
 const reopen = () => {
   store.close()
   store = openOrFail(directory)
@@ -40,7 +40,7 @@ describe('accepting alerts', () => {
       link: 'https://prometheus.test/graph',
       extra: { generatorURL: 'x', nested: [{ deep: null }], __proto__: { a: 1 } },
     })
-    const together: Incoming[] = [full, note]
+    const together: InboxItem[] = [full, note]
     expect(await store.alerts.accept(together, 1_234.5)).toEqual({ ok: true })
     expect(await store.alerts.accept([alertUpdate()], 5)).toEqual({ ok: true })
     reopen()
@@ -49,11 +49,11 @@ describe('accepting alerts', () => {
       { id: 2, receivedMs: 5, incoming: [alertUpdate()] },
     ]
     expect(inbox()).toEqual(JSON.parse(JSON.stringify(rows)))
-    expect(within(store.alerts, (all) => all.inbox(1))).toHaveLength(1)
+    expect(transactOrThrow(store.alerts, (all) => all.inbox(1))).toHaveLength(1)
     expect(store.alerts.inboxSize()).toBe(2)
-    within(store.alerts, (all) => all.removeInbox([1, 99]))
+    transactOrThrow(store.alerts, (all) => all.removeInbox([1, 99]))
     expect(inbox().map(({ id }) => id)).toEqual([2])
-    within(store.alerts, (all) => all.removeInbox([2]))
+    transactOrThrow(store.alerts, (all) => all.removeInbox([2]))
     expect(store.alerts.inboxSize()).toBe(0)
     await store.alerts.accept([note], 6)
     expect(inbox().map(({ id }) => id)).toEqual([3])
@@ -78,7 +78,7 @@ describe('accepting alerts', () => {
   ])('an invalid batch is refused without affecting others: %s', async (_, bad) => {
     const outcomes = Promise.all([
       store.alerts.accept([alertUpdate('before')], 1),
-      store.alerts.accept([alertUpdate(), bad as Incoming], 1),
+      store.alerts.accept([alertUpdate(), bad as InboxItem], 1),
       store.alerts.accept([alertUpdate('after')], 1),
     ])
     const [before, refused, after] = await outcomes
@@ -108,7 +108,7 @@ describe('group commit', () => {
     expect(transactions).toBe(1)
     await alerts.accept([note], 1)
     expect(transactions).toBe(2)
-    expect(within(alerts, (rows) => rows.inbox(100)).map(({ receivedMs }) => receivedMs)).toEqual([
+    expect(transactOrThrow(alerts, (rows) => rows.inbox(100)).map(({ receivedMs }) => receivedMs)).toEqual([
       ...some.map((_, index) => index),
       1,
     ])
@@ -160,7 +160,7 @@ describe('group commit', () => {
     await Promise.all(waiting)
     expect(before).toBeGreaterThan(0)
     expect(before).toBeLessThan(2_500)
-    expect(within(store.alerts, (rows) => rows.inbox(10_000))[before]?.incoming).toEqual([note])
+    expect(transactOrThrow(store.alerts, (rows) => rows.inbox(10_000))[before]?.incoming).toEqual([note])
     expect(store.alerts.inboxSize()).toBe(2_501)
   })
 
@@ -203,7 +203,7 @@ describe('a transaction', () => {
       }),
     ).toThrow(RangeError)
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
-    expect(within(store.alerts, (rows) => rows.insertIncident(incident('f1')).id)).toBe(1)
+    expect(transactOrThrow(store.alerts, (rows) => rows.insertIncident(incident('f1')).id)).toBe(1)
   })
 
   test('a transaction that SQLite rejects returns a failure and writes nothing', () => {
@@ -217,7 +217,7 @@ describe('a transaction', () => {
 
   test('the row accessors cannot be used outside their transaction', () => {
     let escaped: AlertRows | undefined
-    within(store.alerts, (rows) => {
+    transactOrThrow(store.alerts, (rows) => {
       escaped = rows
     })
     expect(() => escaped?.insertIncident(incident('f1'))).toThrow('within a transaction only')
@@ -232,7 +232,7 @@ describe('a transaction', () => {
       }),
     ).toThrow('within another')
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
-    within(store.alerts, (rows) => {
+    transactOrThrow(store.alerts, (rows) => {
       rows.insertIncident(incident('f2'))
       expect(store.commit([putHost('pve1')], [])).toMatchObject({ ok: false, code: 'invalid' })
     })
@@ -265,7 +265,7 @@ describe('a state that cannot be written', () => {
   })
 
   test('writes fail if the file was removed while in use', async () => {
-    within(store.alerts, (rows) => rows.insertIncident(incident('f1')))
+    transactOrThrow(store.alerts, (rows) => rows.insertIncident(incident('f1')))
     unlinkSync(join(directory, 'state.sqlite'))
     const removed = { ok: false, code: 'io', sentence: expect.stringContaining('was removed or replaced') }
     expect(await store.alerts.accept([note], 1)).toMatchObject(removed)
@@ -292,7 +292,7 @@ describe('a state that cannot be written', () => {
 describe('together with the state', () => {
   test('a backup includes the alerts', async () => {
     await store.alerts.accept([alertUpdate()], 1)
-    within(store.alerts, (rows) => rows.insertIncident(incident('f1')))
+    transactOrThrow(store.alerts, (rows) => rows.insertIncident(incident('f1')))
     expect(await store.backup(join(directory, 'copy'))).toMatchObject({ ok: true })
     const copy = new DatabaseSync(join(directory, 'copy'), { readOnly: true })
     expect(copy.prepare('select fingerprint from incident').all()).toEqual([{ fingerprint: 'f1' }])
@@ -302,7 +302,7 @@ describe('together with the state', () => {
 
   test('an offline state is read and copied with its alerts', async () => {
     store.commit([putHost('pve1')], [sampleEvent('x')], [note])
-    within(store.alerts, (rows) => rows.insertIncident(incident('f1')))
+    transactOrThrow(store.alerts, (rows) => rows.insertIncident(incident('f1')))
     store.close()
     const opening = openOffline(directory)
     if (!opening.ok) throw new Error(opening.sentence)
@@ -322,7 +322,7 @@ describe('together with the state', () => {
       [],
       Array.from({ length: 5 }, () => sampleEvent('x')),
     )
-    within(store.alerts, (rows) => {
+    transactOrThrow(store.alerts, (rows) => {
       for (const name of ['a', 'b', 'c', 'd', 'e']) rows.insertIncident(incident(name, { status: 'resolved' }))
     })
     expect(store.prune()).toEqual({ ok: true, removed: 2 + 3, more: false })

@@ -1,4 +1,4 @@
-import type { Delivery, Incident, Incoming } from '../../core/alert-catalog/types.ts'
+import type { Delivery, InboxItem, Incident } from '../../core/alert-catalog/types.ts'
 import { failure } from '../../core/result.ts'
 import type {
   AlertRows,
@@ -7,7 +7,7 @@ import type {
   DeliveryQuery,
   IncidentQuery,
   OldestWaiting,
-  Transacted,
+  TransactionResult,
 } from '../../ports/alert-store.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
 import type { Writer } from '../writer.ts'
@@ -19,9 +19,9 @@ import { incidentRows, listIncidents, timelineRows } from './incidents.ts'
 import { messageRows } from './messages.ts'
 import { notificationRows } from './notifications.ts'
 import { silenceRows } from './silences.ts'
-import { AlertSql, given, parsed, type UnreadableAlert } from './sql.ts'
+import { AlertSql, optionalField, parseJsonColumn, type UnreadableAlert } from './sql.ts'
 
-const WHAT = 'The alerts cannot be written'
+const WRITE_FAILED = 'The alerts cannot be written'
 
 type Settings = {
   readonly wallMs: () => number
@@ -49,12 +49,12 @@ export class SqliteAlertStore implements AlertStore {
     )
   }
 
-  accept(incoming: readonly Incoming[], receivedMs: number): Promise<CommitOutcome> {
+  accept(incoming: readonly InboxItem[], receivedMs: number): Promise<CommitOutcome> {
     if (incoming.length === 0) return Promise.resolve({ ok: true })
     const encoded = encodeIncoming(incoming)
     if ('json' in encoded && Number.isFinite(receivedMs)) return this.#group.add(encoded.json, receivedMs)
     const reason = 'invalid' in encoded ? encoded.invalid : 'the time is not a number'
-    return Promise.resolve(failure('invalid', `${WHAT}: one is malformed (${reason}).`))
+    return Promise.resolve(failure('invalid', `${WRITE_FAILED}: one is malformed (${reason}).`))
   }
 
   /** Adds a row to the inbox inside the caller's transaction. `json` must come from `encodeIncoming`. */
@@ -62,11 +62,11 @@ export class SqliteAlertStore implements AlertStore {
     putIntoInbox(this.#sql, json, receivedMs)
   }
 
-  transact<T>(work: (rows: AlertRows) => T): Transacted<T> {
+  transact<T>(work: (rows: AlertRows) => T): TransactionResult<T> {
     // Discard the rows that a failed transaction left in the list.
-    this.#sql.takeMoved()
-    const written = this.#writer.write(WHAT, () => work(this.#rows))
-    if (written.ok) for (const row of this.#sql.takeMoved()) this.#onUnreadable(row)
+    this.#sql.takeQuarantined()
+    const written = this.#writer.write(WRITE_FAILED, () => work(this.#rows))
+    if (written.ok) for (const row of this.#sql.takeQuarantined()) this.#onUnreadable(row)
     return written
   }
 
@@ -96,7 +96,7 @@ export class SqliteAlertStore implements AlertStore {
   }
 
   #write(work: () => void): CommitOutcome {
-    const written = this.#writer.write(WHAT, work)
+    const written = this.#writer.write(WRITE_FAILED, work)
     return written.ok ? { ok: true } : written
   }
 
@@ -132,7 +132,7 @@ function alertRows(sql: AlertSql): AlertRows {
 }
 
 /** The maximum number of deliveries to scan. With a longer queue, the oldest is long overdue anyway. */
-const MAX_LOOKED_AT = 2_000
+const MAX_SCANNED = 2_000
 
 /**
  * Returns the creation times of the oldest inbox row and of the oldest critical message that no channel has accepted
@@ -143,7 +143,7 @@ export function oldestWaiting(sql: AlertSql): OldestWaiting {
   const queued = oldestCritical(sql, 'queued')
   const sending = oldestCritical(sql, 'sending')
   const criticalMs = queued === undefined || sending === undefined ? (queued ?? sending) : Math.min(queued, sending)
-  return { ...given('criticalMs', criticalMs ?? null), ...given('inboxMs', inboxMs ?? null) }
+  return { ...optionalField('criticalMs', criticalMs ?? null), ...optionalField('inboxMs', inboxMs ?? null) }
 }
 
 function oldestCritical(sql: AlertSql, state: 'queued' | 'sending'): number | undefined {
@@ -158,7 +158,7 @@ function oldestCritical(sql: AlertSql, state: 'queued' | 'sending'): number | un
        select 1 from delivery as taken
        where taken.notification = waits.notification and taken.state in ('delivered', 'merged')
      ) limit 1`,
-    MAX_LOOKED_AT,
+    MAX_SCANNED,
   )
 }
 
@@ -174,7 +174,7 @@ function keptRows(sql: AlertSql): Pick<AlertRows, 'keep' | 'kept' | 'forget'> {
     },
     kept(kind) {
       const read = (row: { readonly key?: unknown; readonly value?: unknown }) => {
-        const json = parsed(row.value as string)
+        const json = parseJsonColumn(row.value as string)
         return 'unreadable' in json ? json : { pair: [row.key as string, json.value] as const }
       }
       return sql.readable('kept', read, 'select * from kept where kind = ? order by key', kind).map(({ pair }) => pair)

@@ -11,7 +11,7 @@ import {
   incident,
   note,
   notification,
-  within,
+  transactOrThrow,
 } from './samples.ts'
 
 let store: AlertsInMemory
@@ -20,7 +20,7 @@ beforeEach(() => {
   store = alertsInMemory()
   database = store.database
 })
-const rows = <T>(work: (all: AlertRows) => T): T => within(store.alerts, work)
+const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(store.alerts, work)
 const set = (table: string, column: string, value: string, id = 1) =>
   database.exec(`update ${table} set ${column} = ${value} where id = ${id}`)
 const quarantined = () =>

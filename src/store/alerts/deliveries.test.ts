@@ -1,14 +1,14 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Delivery } from '../../core/alert-catalog/types.ts'
-import type { AlertRows, Fresh } from '../../ports/alert-store.ts'
+import type { AlertRows, WithoutId } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
-import { alertsInMemory, delivery, eventOn, heldEvent, note, notification, within } from './samples.ts'
+import { alertsInMemory, delivery, eventOn, heldEvent, note, notification, transactOrThrow } from './samples.ts'
 
 let alerts: SqliteAlertStore
 beforeEach(() => {
   alerts = alertsInMemory().alerts
 })
-const rows = <T>(work: (all: AlertRows) => T): T => within(alerts, work)
+const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
 /** Inserts deliveries, each with its own event. */
 const insert = (...some: Partial<Delivery>[]) =>
   rows((all) =>
@@ -21,7 +21,7 @@ const change = (one: Delivery | undefined, more: Partial<Delivery>) =>
   rows((all) => all.updateDelivery({ ...(one as Delivery), ...more }))
 const ids = (some: readonly { readonly id: number }[]) => some.map(({ id }) => id)
 
-const FULL: Fresh<Delivery> = {
+const FULL: WithoutId<Delivery> = {
   ...delivery(),
   step: 2,
   severity: 'emergency',

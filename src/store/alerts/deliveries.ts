@@ -6,19 +6,19 @@ import {
   type Delivery,
   type DeliveryState,
 } from '../../core/alert-catalog/types.ts'
-import type { AlertRows, ChannelQueue, DeliveryQuery, Fresh } from '../../ports/alert-store.ts'
+import type { AlertRows, ChannelQueue, DeliveryQuery, WithoutId } from '../../ports/alert-store.ts'
 import {
   type AlertSql,
+  clampPageSize,
+  enumValueOf,
   eventOf,
   flag,
-  given,
   idList,
   insertInto,
+  optionalField,
   orNull,
-  page,
   type Row,
   update,
-  wordOf,
 } from './sql.ts'
 
 const INSERT_EVENT = insertInto('delivery_event', ['delivery', 'channel', 'incident', 'kind', 'at_ms', 'key'])
@@ -36,7 +36,7 @@ type DeliveryRows = Pick<
 export function deliveryRows(sql: AlertSql): DeliveryRows {
   return {
     insertDelivery(delivery, events) {
-      const fresh = unknownTo(sql, delivery.channel, events)
+      const fresh = eventsNewToChannel(sql, delivery.channel, events)
       if (fresh.length === 0) return undefined
       const id = sql.insert(INSERT_DELIVERY, ...newDelivery(delivery))
       for (const { incident, kind, atMs, key } of fresh) {
@@ -59,7 +59,7 @@ export function deliveryRows(sql: AlertSql): DeliveryRows {
 }
 
 /** Returns the events whose key the channel has never been given, without duplicates. */
-function unknownTo(sql: AlertSql, channel: string, events: readonly AlertEvent[]): readonly AlertEvent[] {
+function eventsNewToChannel(sql: AlertSql, channel: string, events: readonly AlertEvent[]): readonly AlertEvent[] {
   const byKey = new Map(events.toReversed().map((event) => [event.key, event]))
   const known = (key: string) => sql.row('select 1 from delivery_event where key = ? and channel = ?', key, channel)
   return events.filter((event) => byKey.get(event.key) === event && known(event.key) === undefined)
@@ -67,7 +67,7 @@ function unknownTo(sql: AlertSql, channel: string, events: readonly AlertEvent[]
 
 /** Lists deliveries, newest first. Each state is read with its own index scan, and the results are merged here. */
 export function listDeliveries(sql: AlertSql, query: DeliveryQuery): readonly Delivery[] {
-  const limit = page(query.limit)
+  const limit = clampPageSize(query.limit)
   const before = query.beforeId ?? Number.MAX_SAFE_INTEGER
   const { states, channel, incident } = query
   if (incident !== undefined) return deliveriesAbout(sql, incident, query)
@@ -102,7 +102,7 @@ function deliveriesAbout(sql: AlertSql, incident: number, query: DeliveryQuery):
       beforeId,
       channel,
       JSON.stringify(states),
-      page(query.limit),
+      clampPageSize(query.limit),
     )
     .map(deliveryOf)
 }
@@ -128,7 +128,7 @@ function queueOf(sql: AlertSql, channel: string): ChannelQueue {
     channel,
     queued: count('queued') + count('sending'),
     dead: count('dead'),
-    ...given('oldestMs', oldest.length === 0 ? undefined : Math.min(...oldest)),
+    ...optionalField('oldestMs', oldest.length === 0 ? undefined : Math.min(...oldest)),
   }
 }
 
@@ -173,7 +173,7 @@ export function queueRows(sql: AlertSql): QueueRows {
           except,
           idList(incidents),
           channel,
-          page(limit),
+          clampPageSize(limit),
         )
         .map(deliveryOf),
     removeDeliveryEvents: (delivery, incidents, into) => removeDeliveryEvents(sql, delivery, incidents, into),
@@ -182,7 +182,7 @@ export function queueRows(sql: AlertSql): QueueRows {
         .rows(
           `select * from delivery indexed by delivery_expiry where state = 'queued' and expires_ms <= ? order by expires_ms, id limit ?`,
           nowMs,
-          page(limit),
+          clampPageSize(limit),
         )
         .map(deliveryOf),
     keyOn: (channel, key) => keyOn(sql, channel, key),
@@ -257,8 +257,8 @@ function keyState(sql: AlertSql, key: string): 'delivered' | 'held' | 'unknown' 
 }
 
 /** The columns that never change after a delivery is created. */
-const FIXED = ['notification', 'channel', 'receiver', 'created_ms']
-const CHANGING = [
+const IMMUTABLE_COLUMNS = ['notification', 'channel', 'receiver', 'created_ms']
+const MUTABLE_COLUMNS = [
   'step',
   'severity',
   'priority',
@@ -275,13 +275,13 @@ const CHANGING = [
   'error_sentence',
   'delivered_ms',
 ]
-const INSERT_DELIVERY = insertInto('delivery', [...FIXED, ...CHANGING])
-const UPDATE_DELIVERY = update('delivery', CHANGING)
+const INSERT_DELIVERY = insertInto('delivery', [...IMMUTABLE_COLUMNS, ...MUTABLE_COLUMNS])
+const UPDATE_DELIVERY = update('delivery', MUTABLE_COLUMNS)
 
 /** Returns the values for `INSERT_DELIVERY`. A delivery that is due at once is not marked as waiting. */
-function newDelivery(delivery: Fresh<Delivery>): SQLInputValue[] {
+function newDelivery(delivery: WithoutId<Delivery>): SQLInputValue[] {
   const { notification, channel, receiver, createdMs, dueMs } = delivery
-  return [notification, channel, receiver, createdMs, ...changing(delivery, dueMs > createdMs)]
+  return [notification, channel, receiver, createdMs, ...mutableValues(delivery, dueMs > createdMs)]
 }
 
 /**
@@ -289,10 +289,10 @@ function newDelivery(delivery: Fresh<Delivery>): SQLInputValue[] {
  * it due.
  */
 function changedDelivery(delivery: Delivery): SQLInputValue[] {
-  return [...changing(delivery, true), delivery.id]
+  return [...mutableValues(delivery, true), delivery.id]
 }
 
-function changing(delivery: Fresh<Delivery>, waiting: boolean): SQLInputValue[] {
+function mutableValues(delivery: WithoutId<Delivery>, waiting: boolean): SQLInputValue[] {
   return [
     delivery.step,
     delivery.severity,
@@ -319,19 +319,19 @@ function deliveryOf(row: Row): Delivery {
     channel: row.channel as string,
     receiver: row.receiver as string,
     step: row.step as number,
-    severity: wordOf(ALERT_SEVERITIES, row.severity, 'critical'),
+    severity: enumValueOf(ALERT_SEVERITIES, row.severity, 'critical'),
     priority: row.priority as number,
-    state: wordOf(DELIVERY_STATES, row.state, 'dead'),
+    state: enumValueOf(DELIVERY_STATES, row.state, 'dead'),
     createdMs: row.created_ms as number,
     dueMs: row.due_ms as number,
     expiresMs: row.expires_ms as number,
     attempts: row.attempts as number,
     plain: row.plain === 1,
     digest: row.digest === 1,
-    ...given('progress', row.progress as string | null),
-    ...given('frozen', row.frozen as string | null),
-    ...given('lastError', errorOf(row)),
-    ...given('deliveredMs', row.delivered_ms as number | null),
+    ...optionalField('progress', row.progress as string | null),
+    ...optionalField('frozen', row.frozen as string | null),
+    ...optionalField('lastError', errorOf(row)),
+    ...optionalField('deliveredMs', row.delivered_ms as number | null),
   }
 }
 

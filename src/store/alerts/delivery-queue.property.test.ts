@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type AlertEvent, DELIVERY_STATES, type Delivery } from '../../core/alert-catalog/types.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
-import { alertsInMemory, alertsOn, delivery, within } from './samples.ts'
+import { alertsInMemory, alertsOn, delivery, transactOrThrow } from './samples.ts'
 
 const CHANNELS = ['discord', 'ntfy'] as const
 const channel = fc.constantFrom(...CHANNELS)
@@ -180,9 +180,9 @@ test('the queue matches a list model: ordered by priority and age, with no dupli
       const model = new Model()
       let store = alerts
       for (const one of steps) {
-        within(store, (rows) => act(rows, model, one))
+        transactOrThrow(store, (rows) => act(rows, model, one))
         if (one.op === 'restart') store = alertsOn(database).alerts
-        within(store, (rows) => compare(rows, model))
+        transactOrThrow(store, (rows) => compare(rows, model))
       }
       const twice = database.prepare('select key from delivery_event group by channel, key having count(*) > 1').all()
       expect(twice).toEqual([])

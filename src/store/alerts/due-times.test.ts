@@ -11,7 +11,7 @@ import {
   incident,
   note,
   notification,
-  within,
+  transactOrThrow,
 } from './samples.ts'
 
 const DAY = 86_400_000
@@ -20,7 +20,7 @@ let database: DatabaseSync
 beforeEach(() => {
   ;({ alerts, database } = alertsInMemory())
 })
-const rows = <T>(work: (all: AlertRows) => T): T => within(alerts, work)
+const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
 const restart = () => {
   ;({ alerts } = alertsOn(database))
 }

@@ -1,19 +1,19 @@
-import type { AlertRows, MaxAhead } from '../../ports/alert-store.ts'
+import type { AlertRows, DueTimeLimits } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 
 /** Each of these queries reads only one end of an index. */
-const NEXT = [
+const NEXT_DUE_QUERIES = [
   'select min(due_ms) from held_group',
   `select min(next_step_ms) from notification indexed by notification_due where state = 'open' and next_step_ms is not null`,
   `select min(remind_at_ms) from incident indexed by incident_reminder where status = 'firing' and told = 1 and acknowledged_by is null and muted_by is null and remind_at_ms is not null`,
   `select min(expires_ms) from delivery indexed by delivery_expiry where state = 'queued'`,
 ]
-const NEXT_AFTER = [
+const NEXT_SILENCE_QUERIES = [
   'select min(ends_ms) from silence where ends_ms > ?',
   'select min(starts_ms) from silence where starts_ms > ?',
 ]
 
-type Clamp = readonly [what: keyof MaxAhead, statement: string]
+type Clamp = readonly [what: keyof DueTimeLimits, statement: string]
 /** The due times that are clamped. Silences may legitimately end at any time, and a late expiry does no harm. */
 const CLAMPED: readonly Clamp[] = [
   ['stepMs', `update notification set next_step_ms = ? where state = 'open' and next_step_ms > ?`],
@@ -26,7 +26,7 @@ const CLAMPED_HELD: readonly Clamp[] = [
 ]
 
 /** The columns that hold times from this machine's clock. */
-const OURS = {
+const LOCAL_TIME_COLUMNS = {
   inbox: ['received_ms'],
   incident: ['updated_ms', 'made_ms', 'acknowledged_ms', 'muted_since_ms', 'remind_at_ms'],
   timeline: ['at_ms'],
@@ -42,10 +42,10 @@ const OURS = {
  * Selects the incidents whose start and end times come from this machine's clock. Alerts from a webhook carry the
  * sender's times.
  */
-const DECIDED_HERE = `source in ('own', 'deadman', 'drill', 'test')`
+const IS_LOCAL_SOURCE = `source in ('own', 'deadman', 'drill', 'test')`
 
 /** Shifts the due times of rows that predate this process, because they may have been set while the clock was ahead. */
-const WAITED_FOR = {
+const SHIFT_OLDER_DUE_TIMES = {
   notification: `update notification set next_step_ms = next_step_ms + ? where state = 'open' and next_step_ms >= ? and id <= ?`,
   incident: `update incident set remind_at_ms = remind_at_ms + ? where status = 'firing' and remind_at_ms >= ? and id <= ?`,
   delivery: `update delivery set due_ms = due_ms + ? where state = 'queued' and due_ms >= ? and id <= ?`,
@@ -56,7 +56,10 @@ export function dueTimeRows(sql: AlertSql): Pick<AlertRows, 'nextDueMs' | 'shift
   const before = lastIds(sql)
   return {
     nextDueMs(nowMs) {
-      const times = [...NEXT.map((query) => sql.number(query)), ...NEXT_AFTER.map((query) => sql.number(query, nowMs))]
+      const times = [
+        ...NEXT_DUE_QUERIES.map((query) => sql.number(query)),
+        ...NEXT_SILENCE_QUERIES.map((query) => sql.number(query, nowMs)),
+      ]
       const known = times.filter((time) => time !== undefined)
       return known.length === 0 ? undefined : Math.min(...known)
     },
@@ -64,40 +67,41 @@ export function dueTimeRows(sql: AlertSql): Pick<AlertRows, 'nextDueMs' | 'shift
     clampDue(nowMs, max) {
       const clamp = ([what, statement]: Clamp) => sql.run(statement, nowMs, nowMs + max[what])
       CLAMPED.forEach(clamp)
-      if (CLAMPED_HELD.map(clamp).some((changed) => changed > 0)) sumUpGroups(sql)
+      if (CLAMPED_HELD.map(clamp).some((changed) => changed > 0)) refreshGroupDueTimes(sql)
     },
   }
 }
 
-type Table = keyof typeof OURS
+type Table = keyof typeof LOCAL_TIME_COLUMNS
 
 /**
  * Returns the last ID of each table at the time the state was opened. A clock jump is only detected while the process
  * runs, so these IDs separate the rows that it wrote from older ones, however large the jump is.
  */
 function lastIds(sql: AlertSql): Readonly<Record<Table, number>> {
-  const last = Object.keys(OURS).map((table) => [table, sql.number(`select max(id) from ${table}`) ?? 0])
+  const last = Object.keys(LOCAL_TIME_COLUMNS).map((table) => [table, sql.number(`select max(id) from ${table}`) ?? 0])
   return Object.fromEntries(last) as Record<Table, number>
 }
 
 function shiftTimes(sql: AlertSql, before: Readonly<Record<Table, number>>, sinceMs: number, byMs: number): void {
-  for (const [table, columns] of Object.entries(OURS) as [Table, readonly string[]][]) {
+  for (const [table, columns] of Object.entries(LOCAL_TIME_COLUMNS) as [Table, readonly string[]][]) {
     for (const column of columns) {
       const shift = `update ${table} set ${column} = ${column} + ? where id > ? and ${column} >= ?`
       sql.run(shift, byMs, before[table], sinceMs)
     }
   }
   for (const column of ['starts_ms', 'ends_ms']) {
-    const shift = `update incident set ${column} = ${column} + ? where id > ? and ${column} >= ? and ${DECIDED_HERE}`
+    const shift = `update incident set ${column} = ${column} + ? where id > ? and ${column} >= ? and ${IS_LOCAL_SOURCE}`
     sql.run(shift, byMs, before.incident, sinceMs)
   }
   if (byMs < 0) {
-    for (const [table, shift] of Object.entries(WAITED_FOR)) sql.run(shift, byMs, sinceMs, before[table as Table])
+    for (const [table, shift] of Object.entries(SHIFT_OLDER_DUE_TIMES))
+      sql.run(shift, byMs, sinceMs, before[table as Table])
   }
-  sumUpGroups(sql)
+  refreshGroupDueTimes(sql)
 }
 
-function sumUpGroups(sql: AlertSql): void {
+function refreshGroupDueTimes(sql: AlertSql): void {
   sql.run(
     `update held_group set due_ms = coalesce(
        (select min(due_ms) from held where held.receiver = held_group.receiver and held.group_key = held_group.group_key),

@@ -1,14 +1,14 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
-import { alertsInMemory, eventOn, heldEvent, notification, within } from './samples.ts'
+import { alertsInMemory, eventOn, heldEvent, notification, transactOrThrow } from './samples.ts'
 
 let alerts: SqliteAlertStore
 let database: ReturnType<typeof alertsInMemory>['database']
 beforeEach(() => {
   ;({ alerts, database } = alertsInMemory())
 })
-const rows = <T>(work: (all: AlertRows) => T): T => within(alerts, work)
+const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
 const due = (nowMs: number, limit = 100) => rows((all) => all.dueHeld(nowMs, limit)).map(({ key }) => key)
 const hold = (...some: Parameters<typeof heldEvent>[]) =>
   rows((all) => {

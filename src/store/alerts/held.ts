@@ -1,7 +1,7 @@
 import { ALERT_SEVERITIES, type AlertSeverity, type HeldEvent } from '../../core/alert-catalog/types.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
-import { eventOf, idList, insertInto, page, type Row, wordOf } from './sql.ts'
+import { clampPageSize, enumValueOf, eventOf, idList, insertInto, type Row } from './sql.ts'
 
 const INSERT = insertInto('held', [
   'receiver',
@@ -37,13 +37,13 @@ export function heldRows(sql: AlertSql): Pick<AlertRows, 'hold' | 'dueHeld' | 'r
         id,
       )
     },
-    dueHeld: (nowMs, limit) => dueHeld(sql, nowMs, page(limit)),
+    dueHeld: (nowMs, limit) => dueHeld(sql, nowMs, clampPageSize(limit)),
     removeHeld(ids) {
       const list = idList(ids)
       const rows = sql.rows('select receiver, group_key from held where id in (select value from json_each(?))', list)
       const groups = new Map(rows.map((row) => [JSON.stringify([row.receiver, row.group_key]), groupOf(row)]))
       sql.run('delete from held where id in (select value from json_each(?))', list)
-      for (const group of groups.values()) sumUp(sql, group)
+      for (const group of groups.values()) rebuildGroupRow(sql, group)
     },
     knowsEvent: (receiver, key) => knowsEvent(sql, receiver, key),
   }
@@ -66,7 +66,7 @@ function dueHeld(sql: AlertSql, nowMs: number, limit: number): readonly HeldEven
     const room = limit - events.length
     const rows = eventsOf(sql, group, room + 1)
     if (rows.length > room && events.length > 0) break
-    if (rows.length === 0) sumUp(sql, group)
+    if (rows.length === 0) rebuildGroupRow(sql, group)
     events.push(...rows.slice(0, room))
     if (events.length === limit) break
   }
@@ -94,7 +94,7 @@ function eventsOf(sql: AlertSql, { receiver, group }: Group, limit: number): Hel
 }
 
 /** Rebuilds the summary row of a group from its events. */
-function sumUp(sql: AlertSql, { receiver, group }: Group): void {
+function rebuildGroupRow(sql: AlertSql, { receiver, group }: Group): void {
   sql.run('delete from held_group where receiver = ? and group_key = ?', receiver, group)
   sql.run(
     `insert into held_group (receiver, group_key, urgency, due_ms, first_id)
@@ -116,7 +116,7 @@ function heldEventOf(row: Row): HeldEvent {
     receiver: row.receiver as string,
     group: row.group_key as string,
     severity: URGENCIES[row.urgency as number] ?? 'critical',
-    why: wordOf(['group', 'quiet-hours', 'relay'], row.why, 'group'),
+    why: enumValueOf(['group', 'quiet-hours', 'relay'], row.why, 'group'),
     heldAtMs: row.held_at_ms as number,
     dueMs: row.due_ms as number,
   }

@@ -1,10 +1,18 @@
 import { z } from 'zod'
-import { ALERT_SEVERITIES, ALERT_SOURCES, type Incoming, type Labels } from '../../core/alert-catalog/types.ts'
+import { ALERT_SEVERITIES, ALERT_SOURCES, type InboxItem, type Labels } from '../../core/alert-catalog/types.ts'
 import { isRecord } from '../../core/json.ts'
 import { failure } from '../../core/result.ts'
 import type { AlertRows, InboxRow } from '../../ports/alert-store.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
-import { type AlertSql, idList, isTextRecord, page, parsed, type Row, type Unreadable } from './sql.ts'
+import {
+  type AlertSql,
+  clampPageSize,
+  idList,
+  isTextRecord,
+  parseJsonColumn,
+  type Row,
+  type Unreadable,
+} from './sql.ts'
 
 /** Adds one row to the inbox inside the caller's transaction. `json` must come from `encodeIncoming`. */
 export function putIntoInbox(sql: AlertSql, json: string, receivedMs: number): void {
@@ -18,7 +26,7 @@ export function inboxSize(sql: AlertSql): number {
 export function inboxRows(sql: AlertSql): Pick<AlertRows, 'inbox' | 'removeInbox'> {
   return {
     inbox: (limit) =>
-      sql.readable('inbox', inboxRow, 'select * from inbox where id > 0 order by id limit ?', page(limit)),
+      sql.readable('inbox', inboxRow, 'select * from inbox where id > 0 order by id limit ?', clampPageSize(limit)),
     removeInbox(ids) {
       sql.run('delete from inbox where id in (select value from json_each(?))', idList(ids))
     },
@@ -62,14 +70,14 @@ const incomingSchema = z
   .readonly()
 
 /** A compile-time check that the schema accepts every value that the core can produce. */
-const nothingRefused: readonly Incoming[] extends z.input<typeof incomingSchema> ? true : false = true
-void nothingRefused
+const schemaAcceptsAll: readonly InboxItem[] extends z.input<typeof incomingSchema> ? true : false = true
+void schemaAcceptsAll
 
 /** Encodes alerts as one inbox row. Data that could not be read back is rejected before it is acknowledged. */
 export function encodeIncoming(
-  together: readonly Incoming[],
+  together: readonly InboxItem[],
 ): { readonly json: string } | { readonly invalid: string } {
-  const reason = troubleWith(together)
+  const reason = validationError(together)
   if (reason !== undefined) return { invalid: reason }
   try {
     return { json: JSON.stringify(together) }
@@ -79,20 +87,20 @@ export function encodeIncoming(
   }
 }
 
-function decodeIncoming(text: unknown): { readonly incoming: readonly Incoming[] } | Unreadable {
-  const json = parsed(text as string)
+function decodeIncoming(text: unknown): { readonly incoming: readonly InboxItem[] } | Unreadable {
+  const json = parseJsonColumn(text as string)
   if ('unreadable' in json) return json
-  const reason = troubleWith(json.value)
-  return reason === undefined ? { incoming: json.value as readonly Incoming[] } : { unreadable: reason }
+  const reason = validationError(json.value)
+  return reason === undefined ? { incoming: json.value as readonly InboxItem[] } : { unreadable: reason }
 }
 
-function troubleWith(value: unknown): string | undefined {
+function validationError(value: unknown): string | undefined {
   const issue = incomingSchema.safeParse(value).error?.issues[0]
   return issue === undefined ? undefined : `${issue.path.join('.')}: ${issue.message}`
 }
 
 /** A row that is waiting to be written, with the callback of its caller. */
-type Waiting = {
+type PendingRow = {
   readonly json: string
   readonly receivedMs: number
   readonly answer: (outcome: CommitOutcome) => void
@@ -110,8 +118,8 @@ const MAX_WAITING_CHARACTERS = 64_000_000
  * the rate to a few thousand per second. Each caller gets a result once its row is on disk or the write has failed.
  */
 export class GroupCommit {
-  readonly #write: (rows: readonly Waiting[]) => CommitOutcome
-  #waiting: Waiting[] = []
+  readonly #write: (rows: readonly PendingRow[]) => CommitOutcome
+  #waiting: PendingRow[] = []
   #characters = 0
   #scheduled = false
 
@@ -152,7 +160,7 @@ export class GroupCommit {
     for (const { answer } of group) answer(outcome)
   }
 
-  #takeGroup(): readonly Waiting[] {
+  #takeGroup(): readonly PendingRow[] {
     let count = 0
     let characters = 0
     for (const { json } of this.#waiting) {

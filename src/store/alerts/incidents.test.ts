@@ -1,18 +1,18 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Incident } from '../../core/alert-catalog/types.ts'
-import type { AlertRows, Fresh } from '../../ports/alert-store.ts'
+import type { AlertRows, WithoutId } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
-import { alertsInMemory, incident, within } from './samples.ts'
+import { alertsInMemory, incident, transactOrThrow } from './samples.ts'
 
 let alerts: SqliteAlertStore
 beforeEach(() => {
   alerts = alertsInMemory().alerts
 })
-const rows = <T>(work: (all: AlertRows) => T): T => within(alerts, work)
-const insert = (...some: Fresh<Incident>[]) => rows((all) => some.map((one) => all.insertIncident(one)))
+const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
+const insert = (...some: WithoutId<Incident>[]) => rows((all) => some.map((one) => all.insertIncident(one)))
 const ids = (some: readonly Incident[]) => some.map(({ id }) => id)
 
-const FULL: Fresh<Incident> = {
+const FULL: WithoutId<Incident> = {
   fingerprint: 'f',
   source: 'own',
   status: 'firing',

@@ -7,21 +7,21 @@ import {
   type TimelineKind,
 } from '../../core/alert-catalog/types.ts'
 import { isRecord } from '../../core/json.ts'
-import type { AlertRows, Fresh, IncidentQuery } from '../../ports/alert-store.ts'
+import type { AlertRows, IncidentQuery, WithoutId } from '../../ports/alert-store.ts'
 import {
   type AlertSql,
+  clampPageSize,
+  enumValueOf,
   flag,
-  given,
   idList,
   insertInto,
   isTextRecord,
+  optionalField,
   orNull,
-  page,
-  parsed,
+  parseJsonColumn,
   type Row,
   type Unreadable,
   update,
-  wordOf,
 } from './sql.ts'
 
 const COLUMNS = [
@@ -84,7 +84,7 @@ export function incidentRows(sql: AlertSql): IncidentRows {
     lastIncident: (fingerprint) => some('where fingerprint = ? order by id desc limit 1', fingerprint)[0],
     incidents: (ids) => some('where id in (select value from json_each(?)) order by id', idList(ids)),
     firingIncidents: (afterId, limit) =>
-      some(`where status = 'firing' and id > ? order by id limit ?`, afterId, page(limit)),
+      some(`where status = 'firing' and id > ? order by id limit ?`, afterId, clampPageSize(limit)),
     ownIncidentsAbout({ host, device }) {
       const both = [...ownAbout('host', host), ...ownAbout('device', device)]
       return [...new Map(both.map((incident) => [incident.id, incident])).values()].sort((a, b) => a.id - b.id)
@@ -93,9 +93,9 @@ export function incidentRows(sql: AlertSql): IncidentRows {
       some(
         `indexed by incident_muted where status = 'firing' and muted_by is not null and id > ? order by id limit ?`,
         afterId,
-        page(limit),
+        clampPageSize(limit),
       ),
-    remindersDue: (nowMs, limit) => some(REMINDERS_DUE, nowMs, page(limit)),
+    remindersDue: (nowMs, limit) => some(REMINDERS_DUE, nowMs, clampPageSize(limit)),
     insertIncident(incident) {
       return { ...incident, id: sql.insert(INSERT, ...valuesOf(incident), incident.updatedMs) }
     },
@@ -119,7 +119,7 @@ export function listIncidents(sql: AlertSql, { status, limit, beforeId }: Incide
         incidentOf,
         'select * from incident where id < ? order by id desc limit ?',
         before,
-        page(limit),
+        clampPageSize(limit),
       )
     : sql.readable(
         'incident',
@@ -127,11 +127,11 @@ export function listIncidents(sql: AlertSql, { status, limit, beforeId }: Incide
         'select * from incident where status = ? and id < ? order by id desc limit ?',
         status,
         before,
-        page(limit),
+        clampPageSize(limit),
       )
 }
 
-function valuesOf(incident: Fresh<Incident>): SQLInputValue[] {
+function valuesOf(incident: WithoutId<Incident>): SQLInputValue[] {
   const { acknowledged, muted, labels } = incident
   return [
     incident.fingerprint,
@@ -159,29 +159,29 @@ function valuesOf(incident: Fresh<Incident>): SQLInputValue[] {
 }
 
 function incidentOf(row: Row): Incident | Unreadable {
-  const labels = parsed(row.labels)
-  const annotations = parsed(row.annotations)
-  const extra = row.extra === null ? { value: undefined } : parsed(row.extra)
+  const labels = parseJsonColumn(row.labels)
+  const annotations = parseJsonColumn(row.annotations)
+  const extra = row.extra === null ? { value: undefined } : parseJsonColumn(row.extra)
   if ('unreadable' in labels || !isTextRecord(labels.value)) return { unreadable: 'labels' }
   if ('unreadable' in annotations || !isTextRecord(annotations.value)) return { unreadable: 'annotations' }
   if ('unreadable' in extra || !(extra.value === undefined || isRecord(extra.value))) return { unreadable: 'extra' }
   return {
     id: row.id as number,
     fingerprint: row.fingerprint as string,
-    source: wordOf(ALERT_SOURCES, row.source, 'generic'),
-    status: wordOf(STATUSES, row.status, 'firing'),
-    severity: wordOf(ALERT_SEVERITIES, row.severity, 'critical'),
+    source: enumValueOf(ALERT_SOURCES, row.source, 'generic'),
+    status: enumValueOf(STATUSES, row.status, 'firing'),
+    severity: enumValueOf(ALERT_SEVERITIES, row.severity, 'critical'),
     labels: labels.value,
     annotations: annotations.value,
-    ...given('extra', extra.value),
-    ...given('link', row.link as string | null),
+    ...optionalField('extra', extra.value),
+    ...optionalField('link', row.link as string | null),
     startsMs: row.starts_ms as number,
-    ...given('endsMs', row.ends_ms as number | null),
+    ...optionalField('endsMs', row.ends_ms as number | null),
     updatedMs: row.updated_ms as number,
-    ...given('acknowledged', acknowledgedOf(row)),
-    ...given('muted', mutedOf(row)),
+    ...optionalField('acknowledged', acknowledgedOf(row)),
+    ...optionalField('muted', mutedOf(row)),
     told: row.told === 1,
-    ...given('remindAtMs', row.remind_at_ms as number | null),
+    ...optionalField('remindAtMs', row.remind_at_ms as number | null),
   }
 }
 
@@ -197,7 +197,7 @@ function acknowledgedOf(row: Row): Incident['acknowledged'] {
 function mutedOf(row: Row): Incident['muted'] {
   if (row.muted_by === null) return undefined
   return {
-    by: wordOf(['silence', 'inhibition'], row.muted_by, 'silence'),
+    by: enumValueOf(['silence', 'inhibition'], row.muted_by, 'silence'),
     id: (row.muted_by_id ?? 0) as number,
     sinceMs: (row.muted_since_ms ?? 0) as number,
   }
@@ -234,7 +234,7 @@ export function timelineRows(sql: AlertSql): Pick<AlertRows, 'addTimeline' | 'ti
     },
     timeline: (incident, limit) =>
       sql
-        .rows('select * from timeline where incident = ? order by id desc limit ?', incident, page(limit))
+        .rows('select * from timeline where incident = ? order by id desc limit ?', incident, clampPageSize(limit))
         .map(entryOf)
         .reverse(),
   }
@@ -253,7 +253,7 @@ function entryOf(row: Row): TimelineEntry {
   return {
     incident: row.incident as number,
     atMs: row.at_ms as number,
-    kind: wordOf(TIMELINE_KINDS, row.kind, 'note'),
+    kind: enumValueOf(TIMELINE_KINDS, row.kind, 'note'),
     sentence: row.sentence as string,
   }
 }

@@ -1,14 +1,14 @@
 import { beforeEach, expect, test } from 'vitest'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
-import { alertsInMemory, within } from './samples.ts'
+import { alertsInMemory, transactOrThrow } from './samples.ts'
 
 let alerts: SqliteAlertStore
 let database: ReturnType<typeof alertsInMemory>['database']
 beforeEach(() => {
   ;({ alerts, database } = alertsInMemory())
 })
-const rows = <T>(work: (all: AlertRows) => T): T => within(alerts, work)
+const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
 const shown = (incident: number, channel = 'discord') => rows((all) => all.messageOf(channel, incident))
 
 test('the message of an incident is returned with all its incidents', () => {

@@ -1,4 +1,4 @@
-import type { AlertRows, ShownMessage } from '../../ports/alert-store.ts'
+import type { AlertRows, PostedMessage } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 
 /** Returns the accessors for posted messages. If several messages show an incident, the newest one counts. */
@@ -34,7 +34,7 @@ export function messageRows(sql: AlertSql): Pick<AlertRows, 'messageOf' | 'putMe
   }
 }
 
-function messageOf(sql: AlertSql, channel: string, incident: number): ShownMessage | undefined {
+function messageOf(sql: AlertSql, channel: string, incident: number): PostedMessage | undefined {
   const id = sql.number(
     'select max(message) from message_incident where channel = ? and incident = ?',
     channel,

@@ -1,13 +1,13 @@
 import { beforeEach, expect, test } from 'vitest'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
-import { alertsInMemory, eventOn, notification, within } from './samples.ts'
+import { alertsInMemory, eventOn, notification, transactOrThrow } from './samples.ts'
 
 let alerts: SqliteAlertStore
 beforeEach(() => {
   alerts = alertsInMemory().alerts
 })
-const rows = <T>(work: (all: AlertRows) => T): T => within(alerts, work)
+const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
 
 test('a notification is read back unchanged, with its events in order', () => {
   const events = [eventOn(2), eventOn(1, { kind: 'resolved', atMs: 5.5 }), eventOn(3, { kind: 'update' })]

@@ -1,8 +1,18 @@
 import type { SQLInputValue } from 'node:sqlite'
 import { ALERT_SEVERITIES, type Notification } from '../../core/alert-catalog/types.ts'
-import type { AlertRows, Fresh } from '../../ports/alert-store.ts'
+import type { AlertRows, WithoutId } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
-import { eventOf, flag, given, insertInto, orNull, page, type Row, update, wordOf } from './sql.ts'
+import {
+  clampPageSize,
+  enumValueOf,
+  eventOf,
+  flag,
+  insertInto,
+  optionalField,
+  orNull,
+  type Row,
+  update,
+} from './sql.ts'
 
 const COLUMNS = ['receiver', 'group_key', 'step', 'severity', 'digest', 'created_ms', 'next_step_ms', 'state']
 const INSERT = insertInto('notification', COLUMNS)
@@ -42,7 +52,7 @@ export function notificationRows(sql: AlertSql): NotificationRows {
         .rows(
           `select * from notification where state = 'open' and next_step_ms <= ? order by next_step_ms, id limit ?`,
           nowMs,
-          page(limit),
+          clampPageSize(limit),
         )
         .map(notificationOf),
     openNotificationsOf: (incident) =>
@@ -55,7 +65,7 @@ export function notificationRows(sql: AlertSql): NotificationRows {
   }
 }
 
-function valuesOf(notification: Fresh<Notification>): SQLInputValue[] {
+function valuesOf(notification: WithoutId<Notification>): SQLInputValue[] {
   return [
     notification.receiver,
     notification.group,
@@ -74,10 +84,10 @@ function notificationOf(row: Row): Notification {
     receiver: row.receiver as string,
     group: row.group_key as string,
     step: row.step as number,
-    severity: wordOf(ALERT_SEVERITIES, row.severity, 'critical'),
+    severity: enumValueOf(ALERT_SEVERITIES, row.severity, 'critical'),
     digest: row.digest === 1,
     createdMs: row.created_ms as number,
-    ...given('nextStepMs', row.next_step_ms as number | null),
-    state: wordOf(['open', 'confirmed', 'exhausted'], row.state, 'exhausted'),
+    ...optionalField('nextStepMs', row.next_step_ms as number | null),
+    state: enumValueOf(['open', 'confirmed', 'exhausted'], row.state, 'exhausted'),
   }
 }

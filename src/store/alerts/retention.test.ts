@@ -6,7 +6,16 @@ import type { AlertRows } from '../../ports/alert-store.ts'
 import { atOf } from '../samples.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
 import { AlertRetention } from './retention.ts'
-import { alertsInMemory, delivery, eventOn, heldEvent, incident, note, notification, within } from './samples.ts'
+import {
+  alertsInMemory,
+  delivery,
+  eventOn,
+  heldEvent,
+  incident,
+  note,
+  notification,
+  transactOrThrow,
+} from './samples.ts'
 
 const DAY = 86_400_000
 const OLD = atOf(-91 * DAY).wallMs
@@ -21,7 +30,7 @@ beforeEach(() => {
   retention = new AlertRetention(memory.writer, { retentionMs: 90 * DAY, maxAlerts: 1_000 })
   now = atOf(0)
 })
-const rows = <T>(work: (all: AlertRows) => T): T => within(alerts, work)
+const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
 const prune = () => {
   const outcome = retention.prune(now)
   if (!outcome.ok) throw new Error(outcome.sentence)

@@ -1,6 +1,6 @@
 import type { At } from '../../core/time.ts'
-import { EvenClock } from '../even-clock.ts'
-import type { Writer, Written } from '../writer.ts'
+import { ClockStability } from '../even-clock.ts'
+import type { WriteResult, Writer } from '../writer.ts'
 import { AlertSql, idList } from './sql.ts'
 
 export type AlertLimits = {
@@ -34,7 +34,7 @@ export class AlertRetention {
   readonly #writer: Writer
   readonly #sql: AlertSql
   readonly #limits: AlertLimits
-  readonly #clock = new EvenClock()
+  readonly #clock = new ClockStability()
   /**
    * The first row of each table that was still within the age limit. The next scan resumes there as long as the clock
    * stays stable.
@@ -51,10 +51,13 @@ export class AlertRetention {
    * Removes old rows. `more` is true if rows remain for the next call. Committed batches stay removed if a later one
    * fails.
    */
-  prune(now: At): Written<Pruned> {
-    const even = this.#clock.isEven(now)
+  prune(now: At): WriteResult<Pruned> {
+    const even = this.#clock.isStable(now)
     const all = { removed: 0, more: false }
-    const parts = [...KINDS.map((kind) => () => this.#pruneKind(kind, now, even)), () => this.#pruneSilences(now, even)]
+    const parts = [
+      ...PRUNED_TABLES.map((kind) => () => this.#pruneKind(kind, now, even)),
+      () => this.#pruneSilences(now, even),
+    ]
     for (const part of parts) {
       const outcome = part()
       if (!outcome.ok) return outcome
@@ -64,13 +67,13 @@ export class AlertRetention {
     return { ok: true, value: all }
   }
 
-  #pruneKind(kind: Kind, now: At, even: boolean): Written<Pruned> {
+  #pruneKind(kind: PrunedTable, now: At, even: boolean): WriteResult<Pruned> {
     const { byCount, byAge } = this.#keepFrom(kind, now, even)
     let removed = 0
     let after = 0
     for (let batch = 0; batch < MAX_BATCHES; batch += 1) {
       const written = this.#writer.write('Old alerts cannot be removed', () => {
-        const ids = this.#old(kind, now, after, { byCount, byAge })
+        const ids = this.#expiredIds(kind, now, after, { byCount, byAge })
         this.#remove(kind, ids)
         return ids
       })
@@ -82,7 +85,7 @@ export class AlertRetention {
     return { ok: true, value: { removed, more: true } }
   }
 
-  #keepFrom({ table, madeMs }: Kind, now: At, even: boolean): KeepFrom {
+  #keepFrom({ table, madeMs }: PrunedTable, now: At, even: boolean): KeepFrom {
     const last = this.#sql.number(`select max(id) from ${table}`) ?? 0
     const byCount = last - this.#limits.maxAlerts + 1
     if (!even) this.#firstYoung.clear()
@@ -97,7 +100,12 @@ export class AlertRetention {
     return { byCount, byAge: byAge ?? 0 }
   }
 
-  #old({ table, lastMs, over }: Kind, now: At, after: number, { byCount, byAge }: KeepFrom): readonly number[] {
+  #expiredIds(
+    { table, lastMs, over }: PrunedTable,
+    now: At,
+    after: number,
+    { byCount, byAge }: KeepFrom,
+  ): readonly number[] {
     const rows = this.#sql.rows(
       `select id from ${table} where id > ? and id < ? and ${over}
        and (id < ? or (id < ? and ${lastMs} not between ? and ?)) order by id limit ?`,
@@ -112,7 +120,7 @@ export class AlertRetention {
     return rows.map(({ id }) => id as number)
   }
 
-  #remove({ table, along }: Kind, ids: readonly number[]): void {
+  #remove({ table, along }: PrunedTable, ids: readonly number[]): void {
     const list = idList(ids)
     const these = 'in (select value from json_each(?))'
     if (along !== undefined) this.#sql.run(`delete from ${along.table} where ${along.column} ${these}`, list)
@@ -123,7 +131,7 @@ export class AlertRetention {
    * Removes old silences by age alone. There are few, and an expired one is no loss even if it was created while the
    * clock was wrong.
    */
-  #pruneSilences(now: At, even: boolean): Written<Pruned> {
+  #pruneSilences(now: At, even: boolean): WriteResult<Pruned> {
     if (!even) return { ok: true, value: { removed: 0, more: false } }
     const written = this.#writer.write('Old silences cannot be removed', () =>
       this.#sql.run(
@@ -137,7 +145,7 @@ export class AlertRetention {
 }
 
 /** Describes a table whose old, finished rows are removed along with their dependent rows. */
-type Kind = {
+type PrunedTable = {
   readonly table: string
   /** The column with the creation time. The IDs give the true order of the rows even if the clock was wrong. */
   readonly madeMs: string
@@ -157,7 +165,7 @@ const knownFiring = (table: string, of: string) =>
    )`
 
 /** The order matters, because an incident is only removed after the deliveries that could still be replayed. */
-const KINDS: readonly Kind[] = [
+const PRUNED_TABLES: readonly PrunedTable[] = [
   {
     table: 'delivery',
     madeMs: 'created_ms',

@@ -8,7 +8,7 @@ import type {
   Incident,
   Notification,
 } from '../../core/alert-catalog/types.ts'
-import type { AlertRows, AlertStore, Fresh } from '../../ports/alert-store.ts'
+import type { AlertRows, AlertStore, WithoutId } from '../../ports/alert-store.ts'
 import { migrate, shippedMigrations } from '../migrate.ts'
 import { Writer } from '../writer.ts'
 import { SqliteAlertStore } from './alert-store.ts'
@@ -31,7 +31,7 @@ export function alertUpdate(name = 'HostDown', more: Partial<AlertUpdate> = {}):
 
 export const note: AlertNote = { kind: 'note', host: 'pve1', code: 'refused', sentence: 'Held: storm.', atMs: 2_000 }
 
-export function incident(fingerprint: string, more: Partial<Incident> = {}): Fresh<Incident> {
+export function incident(fingerprint: string, more: Partial<Incident> = {}): WithoutId<Incident> {
   return {
     fingerprint,
     source: 'alertmanager',
@@ -51,7 +51,7 @@ export function eventOn(of: number, more: Partial<AlertEvent> = {}): AlertEvent 
   return { incident: of, kind, atMs: 1_000, key: `${of}:${kind}:1000`, ...more }
 }
 
-export function heldEvent(key: string, more: Partial<HeldEvent> = {}): Fresh<HeldEvent> {
+export function heldEvent(key: string, more: Partial<HeldEvent> = {}): WithoutId<HeldEvent> {
   return {
     incident: 1,
     kind: 'firing',
@@ -67,7 +67,7 @@ export function heldEvent(key: string, more: Partial<HeldEvent> = {}): Fresh<Hel
   }
 }
 
-export function notification(more: Partial<Notification> = {}): Fresh<Notification> {
+export function notification(more: Partial<Notification> = {}): WithoutId<Notification> {
   return {
     receiver: 'ops',
     group: 'g',
@@ -80,7 +80,7 @@ export function notification(more: Partial<Notification> = {}): Fresh<Notificati
   }
 }
 
-export function delivery(more: Partial<Delivery> = {}): Fresh<Delivery> {
+export function delivery(more: Partial<Delivery> = {}): WithoutId<Delivery> {
   return {
     notification: 1,
     channel: 'discord',
@@ -100,7 +100,7 @@ export function delivery(more: Partial<Delivery> = {}): Fresh<Delivery> {
 }
 
 /** Runs `work` in a transaction and returns its result. Throws if the transaction fails. */
-export function within<T>(alerts: AlertStore, work: (rows: AlertRows) => T): T {
+export function transactOrThrow<T>(alerts: AlertStore, work: (rows: AlertRows) => T): T {
   const done = alerts.transact(work)
   if (!done.ok) throw new Error(done.sentence)
   return done.value

@@ -1,8 +1,8 @@
 import type { SQLInputValue } from 'node:sqlite'
 import type { Silence } from '../../core/alert-catalog/types.ts'
-import type { AlertRows, Fresh } from '../../ports/alert-store.ts'
+import type { AlertRows, WithoutId } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
-import { insertInto, parsed, type Row, type Unreadable, update } from './sql.ts'
+import { insertInto, parseJsonColumn, type Row, type Unreadable, update } from './sql.ts'
 
 const COLUMNS = ['matchers', 'starts_ms', 'ends_ms', 'made_by', 'comment']
 const INSERT = insertInto('silence', COLUMNS)
@@ -20,12 +20,12 @@ export function silenceRows(sql: AlertSql): Pick<AlertRows, 'silences' | 'insert
   }
 }
 
-function valuesOf(silence: Fresh<Silence>): SQLInputValue[] {
+function valuesOf(silence: WithoutId<Silence>): SQLInputValue[] {
   return [JSON.stringify(silence.matchers), silence.startsMs, silence.endsMs, silence.by, silence.comment]
 }
 
 function silenceOf(row: Row): Silence | Unreadable {
-  const matchers = parsed(row.matchers)
+  const matchers = parseJsonColumn(row.matchers)
   if ('unreadable' in matchers) return matchers
   if (!isTextList(matchers.value)) return { unreadable: 'matchers' }
   return {

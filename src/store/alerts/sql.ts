@@ -67,7 +67,7 @@ export class AlertSql {
   }
 
   /** Returns the rows that were quarantined since the last call. */
-  takeMoved(): readonly UnreadableAlert[] {
+  takeQuarantined(): readonly UnreadableAlert[] {
     const moved = this.#moved
     this.#moved = []
     return moved
@@ -108,7 +108,7 @@ export type Unreadable = { readonly unreadable: string }
 /** The maximum length of any list, regardless of the requested limit. */
 const MAX_PAGE = 10_000
 
-export function page(limit: number): number {
+export function clampPageSize(limit: number): number {
   return Math.max(0, Math.min(Math.trunc(limit), MAX_PAGE))
 }
 
@@ -126,7 +126,7 @@ export function update(table: string, columns: readonly string[]): string {
 }
 
 /** Returns an object with one optional field, which is omitted if the column is null. */
-export function given<K extends string, V>(field: K, value: V | null | undefined): { readonly [F in K]?: V } {
+export function optionalField<K extends string, V>(field: K, value: V | null | undefined): { readonly [F in K]?: V } {
   return value === null || value === undefined ? {} : ({ [field]: value } as { [F in K]: V })
 }
 
@@ -142,12 +142,12 @@ export function flag(value: boolean): number {
  * Decodes an enum column. An unknown value can only result from corruption, so it returns `otherwise`, which should be
  * the least harmful value.
  */
-export function wordOf<W extends string>(words: readonly W[], value: SQLOutputValue | undefined, otherwise: W): W {
+export function enumValueOf<W extends string>(words: readonly W[], value: SQLOutputValue | undefined, otherwise: W): W {
   return words.includes(value as W) ? (value as W) : otherwise
 }
 
 /** Parses JSON that may be corrupt. */
-export function parsed(text: SQLOutputValue | undefined): { readonly value: unknown } | Unreadable {
+export function parseJsonColumn(text: SQLOutputValue | undefined): { readonly value: unknown } | Unreadable {
   if (typeof text !== 'string') return { unreadable: 'it is not text' }
   try {
     return { value: JSON.parse(text) }
@@ -168,7 +168,7 @@ export function isTextRecord(value: unknown): value is Readonly<Record<string, s
 export function eventOf(row: Row): AlertEvent {
   return {
     incident: row.incident as number,
-    kind: wordOf(ALERT_EVENT_KINDS, row.kind, 'firing'),
+    kind: enumValueOf(ALERT_EVENT_KINDS, row.kind, 'firing'),
     atMs: row.at_ms as number,
     key: row.key as string,
   }

@@ -9,8 +9,8 @@ import {
   type Labels,
 } from '../../core/alert-catalog/types.ts'
 import { MemoryAlertStore } from '../../engine/testing/alert-store.ts'
-import type { AlertRows, AlertStore, Fresh } from '../../ports/alert-store.ts'
-import { alertsInMemory, delivery, heldEvent, notification, within } from './samples.ts'
+import type { AlertRows, AlertStore, WithoutId } from '../../ports/alert-store.ts'
+import { alertsInMemory, delivery, heldEvent, notification, transactOrThrow } from './samples.ts'
 
 /** An operation that is applied to both stores. They must return the same result and end in the same state. */
 type Step = { readonly name: string; readonly run: (rows: AlertRows) => unknown }
@@ -38,7 +38,7 @@ function without<T extends object>(record: T): T {
   return Object.fromEntries(Object.entries(record).filter(([, value]) => value !== undefined)) as T
 }
 
-const incidents: fc.Arbitrary<Fresh<Incident>> = fc.record({
+const incidents: fc.Arbitrary<WithoutId<Incident>> = fc.record({
   fingerprint: fc.constantFrom('f', 'g', 'h'),
   status: fc.constantFrom('firing', 'firing', 'resolved', 'notice'),
   source: fc.constantFrom('own', 'alertmanager', 'deadman'),
@@ -61,7 +61,7 @@ const incidents: fc.Arbitrary<Fresh<Incident>> = fc.record({
 /**
  * Enforces what real callers guarantee: at most one incident per fingerprint fires, and only that one gets reminders.
  */
-function allowed(rows: AlertRows, one: Fresh<Incident>, own?: number): Fresh<Incident> {
+function allowed(rows: AlertRows, one: WithoutId<Incident>, own?: number): WithoutId<Incident> {
   const firing = rows.firingIncident(one.fingerprint)
   const status = one.status === 'firing' && firing !== undefined && firing.id !== own ? 'resolved' : one.status
   return without({ ...one, status, remindAtMs: status === 'firing' ? one.remindAtMs : undefined })
@@ -213,8 +213,8 @@ test('the in-memory alert store behaves like the SQLite store', () => {
       const { alerts, database } = alertsInMemory()
       const standIn = new MemoryAlertStore()
       for (const { name, run } of all) {
-        expect(within(alerts, run), name).toEqual(within(standIn, run))
-        expect(within(alerts, everythingOf), name).toEqual(within(standIn, everythingOf))
+        expect(transactOrThrow(alerts, run), name).toEqual(transactOrThrow(standIn, run))
+        expect(transactOrThrow(alerts, everythingOf), name).toEqual(transactOrThrow(standIn, everythingOf))
       }
       expect(listsOf(alerts)).toEqual(listsOf(standIn))
       database.close()

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { JournalTails, JudgedReboot, SeenNode } from '../../ports/journal-tails.ts'
+import type { JournalTails, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
 import { openOrFail, putHost, removeDirectory, temporaryDirectory } from '../samples.ts'
 import type { Store } from '../store.ts'
 import { unavailableStore } from '../unavailable.ts'
@@ -24,8 +24,14 @@ afterEach(() => {
 const PVE1 = { cluster: 'home', node: 'pve1' }
 const PVE2 = { cluster: 'home', node: 'pve2' }
 const lines = (from: number, to: number) => Array.from({ length: to - from }, (_, index) => `line ${from + index}`)
-const seen = (more: Partial<SeenNode> = {}): SeenNode => ({ ...PVE1, bootedMs: 1, seenMs: 2, uptimeS: 3, ...more })
-const reboot = (atMs: number, more: Partial<JudgedReboot> = {}): JudgedReboot => ({
+const seen = (more: Partial<NodeObservation> = {}): NodeObservation => ({
+  ...PVE1,
+  bootedMs: 1,
+  seenMs: 2,
+  uptimeS: 3,
+  ...more,
+})
+const reboot = (atMs: number, more: Partial<RebootRecord> = {}): RebootRecord => ({
   ...PVE1,
   atMs,
   verdict: { cause: 'panic', confidence: 'certain', sentence: `at ${atMs}`, lines: [], missing: [], couldBe: [] },

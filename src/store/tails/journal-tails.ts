@@ -1,12 +1,12 @@
 import type { CommitOutcome } from '../../ports/journal.ts'
-import type { JournalTails, JudgedReboot, KernelLine, NodeKey, SeenNode } from '../../ports/journal-tails.ts'
+import type { JournalTails, KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
 import { failureOf } from '../failure.ts'
 import type { Writer } from '../writer.ts'
 import { FLUSH_CHARACTERS, LIMITS, newest } from './limits.ts'
-import { MemoryTails, type Part } from './memory-tails.ts'
+import { MemoryTails, type TailBatch } from './memory-tails.ts'
 import { TailRows } from './tail-rows.ts'
 
-const WHAT = 'The journal tails cannot be written'
+const WRITE_FAILED = 'The journal tails cannot be written'
 
 /** Stores journal tails in the state database, through its single writer. Data stays in memory until it is flushed. */
 export class SqliteJournalTails implements JournalTails {
@@ -39,19 +39,19 @@ export class SqliteJournalTails implements JournalTails {
     return [...written, ...(waiting ?? [])].slice(-LIMITS.kernelLines)
   }
 
-  see(node: SeenNode): void {
+  see(node: NodeObservation): void {
     this.#waiting.see(node)
   }
 
-  seen(node: NodeKey): SeenNode | undefined {
+  seen(node: NodeKey): NodeObservation | undefined {
     return this.#waiting.seen(node) ?? this.#read(undefined, () => this.#rows.seen(node))
   }
 
-  judge(reboot: JudgedReboot): void {
+  judge(reboot: RebootRecord): void {
     this.#waiting.judge(reboot)
   }
 
-  judged(node: NodeKey, limit: number): readonly JudgedReboot[] {
+  judged(node: NodeKey, limit: number): readonly RebootRecord[] {
     const waiting = this.#waiting.judged(node, limit)
     const written = this.#read([], () => this.#rows.judged(node, limit))
     return [...waiting, ...written].slice(0, Math.max(0, limit))
@@ -66,9 +66,9 @@ export class SqliteJournalTails implements JournalTails {
     return written
   }
 
-  #write({ journals, kernelLines, seen, judged }: Part): CommitOutcome {
+  #write({ journals, kernelLines, seen, judged }: TailBatch): CommitOutcome {
     try {
-      return this.#writer.write(WHAT, () => {
+      return this.#writer.write(WRITE_FAILED, () => {
         for (const boot of journals) this.#rows.addLines(boot)
         for (const [host, lines] of Map.groupBy(kernelLines, ({ host }) => host)) this.#rows.addKernelLines(host, lines)
         for (const node of seen) this.#rows.see(node)
@@ -76,7 +76,7 @@ export class SqliteJournalTails implements JournalTails {
       })
     } catch (error) {
       // SQLite rejected one of the values.
-      return failureOf(error, WHAT)
+      return failureOf(error, WRITE_FAILED)
     }
   }
 
@@ -91,6 +91,6 @@ export class SqliteJournalTails implements JournalTails {
   }
 }
 
-function isEmpty({ journals, kernelLines, seen, judged }: Part): boolean {
+function isEmpty({ journals, kernelLines, seen, judged }: TailBatch): boolean {
   return journals.length + kernelLines.length + seen.length + judged.length === 0
 }

@@ -1,5 +1,5 @@
 import type { CommitOutcome } from '../../ports/journal.ts'
-import type { JournalTails, JudgedReboot, KernelLine, NodeKey, SeenNode } from '../../ports/journal-tails.ts'
+import type { JournalTails, KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
 import { LIMITS, newest } from './limits.ts'
 
 export type BootLines = NodeKey & { readonly boot: string; readonly lines: readonly string[] }
@@ -13,8 +13,8 @@ export class MemoryTails implements JournalTails {
   /** The tails by node and then by boot, with the newest last. */
   readonly #tails = new Map<string, Map<string, BootLines>>()
   readonly #kernelLines = new Map<string, KernelLine[]>()
-  readonly #seen = new Map<string, SeenNode>()
-  readonly #judged = new Map<string, JudgedReboot[]>()
+  readonly #seen = new Map<string, NodeObservation>()
+  readonly #judged = new Map<string, RebootRecord[]>()
 
   constructor(outcome: CommitOutcome = { ok: true }) {
     this.#outcome = outcome
@@ -46,23 +46,23 @@ export class MemoryTails implements JournalTails {
       .filter(({ atMs }) => atMs >= sinceMs)
   }
 
-  see(node: SeenNode): void {
+  see(node: NodeObservation): void {
     this.#seen.delete(keyOf(node))
     this.#seen.set(keyOf(node), node)
     for (const old of [...this.#seen.keys()].slice(0, -LIMITS.nodes)) this.#seen.delete(old)
   }
 
-  seen(node: NodeKey): SeenNode | undefined {
+  seen(node: NodeKey): NodeObservation | undefined {
     return this.#seen.get(keyOf(node))
   }
 
-  judge(reboot: JudgedReboot): void {
-    const all = entryOf(this.#judged, keyOf(reboot), LIMITS.nodes, (): JudgedReboot[] => [])
+  judge(reboot: RebootRecord): void {
+    const all = entryOf(this.#judged, keyOf(reboot), LIMITS.nodes, (): RebootRecord[] => [])
     all.push(reboot)
     if (all.length > LIMITS.reboots) all.shift()
   }
 
-  judged(node: NodeKey, limit: number): readonly JudgedReboot[] {
+  judged(node: NodeKey, limit: number): readonly RebootRecord[] {
     return (this.#judged.get(keyOf(node)) ?? []).slice(-Math.max(0, limit)).toReversed().slice(0, Math.max(0, limit))
   }
 
@@ -71,7 +71,7 @@ export class MemoryTails implements JournalTails {
   }
 
   /** Removes and returns a batch to write, with about `characters` characters of journal lines. */
-  take(characters: number): Part {
+  take(characters: number): TailBatch {
     const journals: BootLines[] = []
     let room = characters
     for (const boots of this.#tails.values()) {
@@ -91,7 +91,7 @@ export class MemoryTails implements JournalTails {
   }
 
   /** Puts back a batch that could not be written, ahead of any data that has arrived since. */
-  giveBack({ journals, kernelLines, seen, judged }: Part): void {
+  giveBack({ journals, kernelLines, seen, judged }: TailBatch): void {
     for (const { boot, lines, ...node } of journals) {
       const since = this.tail(node, boot)
       this.#tails.get(keyOf(node))?.delete(boot)
@@ -107,11 +107,11 @@ export class MemoryTails implements JournalTails {
   }
 }
 
-export type Part = {
+export type TailBatch = {
   readonly journals: readonly BootLines[]
   readonly kernelLines: readonly (KernelLine & { readonly host: string })[]
-  readonly seen: readonly SeenNode[]
-  readonly judged: readonly JudgedReboot[]
+  readonly seen: readonly NodeObservation[]
+  readonly judged: readonly RebootRecord[]
   readonly more: boolean
 }
 

@@ -1,7 +1,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { parseJsonObject } from '../../core/json.ts'
 import { REBOOT_CAUSES } from '../../core/reboots/types.ts'
-import type { JudgedReboot, KernelLine, NodeKey, SeenNode } from '../../ports/journal-tails.ts'
+import type { KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
 import { LIMITS } from './limits.ts'
 import type { BootLines } from './memory-tails.ts'
 
@@ -58,7 +58,7 @@ export class TailRows {
       .filter(({ atMs }) => atMs >= sinceMs)
   }
 
-  see({ cluster, node, ...value }: SeenNode): void {
+  see({ cluster, node, ...value }: NodeObservation): void {
     this.#prepare(
       'insert into seen_node (cluster, node, value) values (?, ?, ?) on conflict (cluster, node) do update set value = excluded.value',
     ).run(cluster, node, JSON.stringify(value))
@@ -68,14 +68,14 @@ export class TailRows {
     ).run(LIMITS.nodes)
   }
 
-  seen({ cluster, node }: NodeKey): SeenNode | undefined {
+  seen({ cluster, node }: NodeKey): NodeObservation | undefined {
     const row = this.#prepare('select value from seen_node where cluster = ? and node = ?').get(cluster, node)
     const value = parseJsonObject(String(row?.value))
     if (typeof value?.bootedMs !== 'number' || typeof value.seenMs !== 'number') return undefined
-    return { ...(value as unknown as SeenNode), cluster, node }
+    return { ...(value as unknown as NodeObservation), cluster, node }
   }
 
-  judge({ cluster, node, id: _, ...value }: JudgedReboot): void {
+  judge({ cluster, node, id: _, ...value }: RebootRecord): void {
     const insert = 'insert into judged_reboot (cluster, node, value) values (?, ?, ?)'
     this.#prepare(insert).run(cluster, node, JSON.stringify(value))
     this.#prepare(
@@ -84,7 +84,7 @@ export class TailRows {
     ).run(cluster, node, cluster, node, LIMITS.reboots)
   }
 
-  judged({ cluster, node }: NodeKey, limit: number): readonly JudgedReboot[] {
+  judged({ cluster, node }: NodeKey, limit: number): readonly RebootRecord[] {
     const sql = 'select id, value from judged_reboot where cluster = ? and node = ? order by id desc limit ?'
     return this.#prepare(sql)
       .all(cluster, node, Math.max(0, Math.trunc(limit)))
@@ -126,8 +126,8 @@ export class TailRows {
   }
 }
 
-function isJudged(value: Readonly<Record<string, unknown>> | undefined): value is JudgedReboot {
-  const verdict = value?.verdict as Partial<JudgedReboot['verdict']> | undefined
+function isJudged(value: Readonly<Record<string, unknown>> | undefined): value is RebootRecord {
+  const verdict = value?.verdict as Partial<RebootRecord['verdict']> | undefined
   return (
     typeof value?.atMs === 'number' &&
     typeof verdict?.sentence === 'string' &&

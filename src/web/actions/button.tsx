@@ -1,11 +1,11 @@
 import type { Action } from '../../api/page.ts'
 import { isKiosk, route } from '../data/route.ts'
 import { session } from '../data/session.ts'
-import { Shared } from '../data/shared.ts'
+import { Observable } from '../data/shared.ts'
 import { isDangerous, namesOf } from './catalog.ts'
 
 /** The action that the dialog currently shows. */
-export const proposed = new Shared<Action | undefined>(undefined)
+export const proposed = new Observable<Action | undefined>(undefined)
 export const propose = (action: Action) => proposed.set(action)
 
 // Navigation closes the dialog, because phone users cancel with the back button.

@@ -6,15 +6,15 @@ export const DEFAULT_FOR_MS = 3_600_000
 
 export const GOALS = { cycle: 'Power-cycle', off: 'Turn off', on: 'Turn on' } as const
 
-export function switching(target: string, goal: keyof typeof GOALS): Action {
+export function switchAction(target: string, goal: keyof typeof GOALS): Action {
   return { order: 'switch', target, goal, reason: DEFAULT_REASON, untilMs: goal === 'off' ? DEFAULT_FOR_MS : undefined }
 }
 
-export function pausing(target: string): Action {
+export function pauseAction(target: string): Action {
   return { order: 'pause', target, forMs: DEFAULT_FOR_MS, reason: DEFAULT_REASON }
 }
 
-export const POSTPONING = { order: 'postpone', forMs: 600_000 } as const satisfies Action
+export const POSTPONE_ACTION = { order: 'postpone', forMs: 600_000 } as const satisfies Action
 
 /** Returns the button label and the dialog title of an action. */
 export function namesOf(action: Action): readonly [verb: string, title: string] {

@@ -1,17 +1,17 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { type Action, PAGE_PATHS, type Preview, type Remark } from '../../api/page.ts'
+import { type Action, PAGE_PATHS, type Preview, type StatusMessage } from '../../api/page.ts'
 import type { Session } from '../../api/session.ts'
 import { type Reply, SLOW_TIMEOUT_MS } from '../data/call.ts'
 import { post } from '../data/session.ts'
-import { useShared } from '../data/shared.ts'
+import { useObservable } from '../data/shared.ts'
 import { TextField } from '../parts/fields.tsx'
 import { Note } from '../parts/tone.tsx'
-import { Remarks, Sentences, Words } from '../parts/words.tsx'
+import { InlineText, Sentences, StatusList } from '../parts/words.tsx'
 import { LoginForm } from '../screens/login.tsx'
 import { propose, proposed } from './button.tsx'
 import { isDangerous, NOTE_FIELD, namesOf } from './catalog.ts'
 import { ActionOptions } from './options.tsx'
-import { type Answer, outcomeOf } from './outcome.ts'
+import { type ActionResponse, outcomeOf } from './outcome.ts'
 
 const MAX_NOTE = 500
 
@@ -19,14 +19,14 @@ const close = () => proposed.set(undefined)
 
 /** The dialog that every action goes through. The user logs in, reads the preview, confirms, and sees the result. */
 export function ActionDialog({ who }: { who: Session }) {
-  const action = useShared(proposed)
+  const action = useObservable(proposed)
   return action === undefined ? null : <Dialog action={action} who={who} />
 }
 
 function Dialog({ action, who }: { action: Action; who: Session }) {
   const dialog = useRef<HTMLDialogElement>(null)
   const title = useRef<HTMLHeadingElement>(null)
-  const [outcome, setOutcome] = useState<readonly Remark[] | 'sent'>()
+  const [outcome, setOutcome] = useState<readonly StatusMessage[] | 'sent'>()
   useLayoutEffect(() => {
     const element = dialog.current
     element?.showModal()
@@ -41,7 +41,7 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
     // A browser may send a pending request again when its connection breaks. That must not happen minutes later, when
     // the first power cycle is over and a second would be accepted.
     const timeoutMs = action.order === 'switch' ? undefined : SLOW_TIMEOUT_MS
-    setOutcome(outcomeOf(await post<Answer>(path, body, timeoutMs)))
+    setOutcome(outcomeOf(await post<ActionResponse>(path, body, timeoutMs)))
   }
   return (
     <dialog ref={dialog} aria-labelledby="action" onClose={({ currentTarget }) => currentTarget.isConnected && close()}>
@@ -51,7 +51,7 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
             {namesOf(action)[1]}
           </h2>
           <div class="outcome" role="status">
-            {outcome === 'sent' ? 'Sent. Waiting for the response…' : outcome && <Remarks remarks={outcome} />}
+            {outcome === 'sent' ? 'Sent. Waiting for the response…' : outcome && <StatusList remarks={outcome} />}
           </div>
         </div>
         {outcome !== undefined ? (
@@ -147,7 +147,7 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
         )}
         {obstacle && (
           <Note tone="critical">
-            <Words text={obstacle} />
+            <InlineText text={obstacle} />
           </Note>
         )}
       </div>

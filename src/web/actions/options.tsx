@@ -1,7 +1,7 @@
 import type { Action } from '../../api/page.ts'
 import { live } from '../data/live.ts'
 import { Checkbox, Choice, type Options } from '../parts/fields.tsx'
-import { GOALS, switching } from './catalog.ts'
+import { GOALS, switchAction } from './catalog.ts'
 
 const HOUR_MS = 3_600_000
 const DURATIONS: Options<number> = [
@@ -14,7 +14,7 @@ const DURATIONS: Options<number> = [
 ]
 const DELAYS: Options<number> = [5, 10, 15, 30, 60].map((minutes) => [minutes * 60_000, `${minutes} minutes`])
 /** Each off time is longer than the request timeout of a switch order. See `send` in dialog.tsx for the reason. */
-const HOLDS: Options<number> = [
+const OFF_TIMES: Options<number> = [
   [0, 'the default'],
   [30_000, '30 seconds'],
   [60_000, '1 minute'],
@@ -38,7 +38,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
               label="Operation"
               value={action.goal}
               options={(['cycle', 'off', 'on'] as const).map((goal) => [goal, GOALS[goal]])}
-              set={(goal) => set(switching(action.target, goal))}
+              set={(goal) => set(switchAction(action.target, goal))}
             />
             {action.goal === 'off' && (
               <Choice<number | 'release'>
@@ -52,13 +52,13 @@ export function ActionOptions({ action, set, refusal }: Props) {
               <Choice
                 label="Off for"
                 value={action.holdMs ?? 0}
-                options={HOLDS}
+                options={OFF_TIMES}
                 set={(ms) => set({ ...action, holdMs: ms || undefined })}
               />
             )}
           </div>
           {refusal === 'needs-cycle' && (
-            <button type="button" onClick={() => set(switching(action.target, 'cycle'))}>
+            <button type="button" onClick={() => set(switchAction(action.target, 'cycle'))}>
               Power-cycle instead
             </button>
           )}

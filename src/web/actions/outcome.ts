@@ -1,20 +1,20 @@
 import type { DrillLeg } from '../../api/alerts.ts'
-import type { Remark } from '../../api/page.ts'
+import type { StatusMessage } from '../../api/page.ts'
 import type { UpdatePlan } from '../../api/updates.ts'
 import type { RehearsedPart } from '../../api/ups.ts'
 import { plannedGuests, plannedTitle, planVerdict } from '../../api/words/updates.ts'
 import type { Reply } from '../data/call.ts'
 
 /** The response to an action: the result of an order, a drill, a rehearsal or an update plan. */
-export type Answer =
+export type ActionResponse =
   | { readonly ok: boolean; readonly sentence: string }
   | { readonly legs: readonly DrillLeg[] }
   | { readonly parts: readonly RehearsedPart[] }
   | UpdatePlan
 
-const REHEARSED = { ok: 'ok', hint: 'warning', failed: 'critical' } as const
+const REHEARSAL_TONES = { ok: 'ok', hint: 'warning', failed: 'critical' } as const
 
-export function outcomeOf(reply: Reply<Answer>): readonly Remark[] {
+export function outcomeOf(reply: Reply<ActionResponse>): readonly StatusMessage[] {
   if (!reply.ok) {
     // An unknown outcome is not shown as a failure, because the user might then cut the power a second time.
     return reply.code === 'no-reply' || reply.code === 'internal'
@@ -33,31 +33,31 @@ export function outcomeOf(reply: Reply<Answer>): readonly Remark[] {
   return [{ tone: answer.ok ? 'ok' : 'critical', sentence: answer.sentence }]
 }
 
-function planRemarks(plan: UpdatePlan): readonly Remark[] {
+function planRemarks(plan: UpdatePlan): readonly StatusMessage[] {
   const objections = [plan, ...plan.hosts].flatMap((each) => each.objections)
   return [
     planVerdict(plan),
-    ...objections.map(({ sentence }): Remark => ({ tone: 'critical', sentence })),
-    ...plan.hosts.flatMap((host): Remark[] => [
+    ...objections.map(({ sentence }): StatusMessage => ({ tone: 'critical', sentence })),
+    ...plan.hosts.flatMap((host): StatusMessage[] => [
       {
         tone: host.objections.length === 0 && host.packages !== undefined ? 'ok' : 'warning',
         sentence: [`${plannedTitle(host)}.`, ...plannedGuests(host), host.ifRebootHangs ?? ''].join(' '),
       },
-      ...host.warnings.map((sentence): Remark => ({ tone: 'warning', sentence })),
+      ...host.warnings.map((sentence): StatusMessage => ({ tone: 'warning', sentence })),
     ]),
   ]
 }
 
 /** Lists the results of a rehearsal. Failures come first, so that none is hidden below a screenful of successes. */
-function partRemarks(parts: readonly RehearsedPart[]): readonly Remark[] {
+function partRemarks(parts: readonly RehearsedPart[]): readonly StatusMessage[] {
   return (['failed', 'hint', 'ok'] as const).flatMap((result) =>
     parts
       .filter((part) => part.result === result)
-      .map(({ about, sentence }) => ({ tone: REHEARSED[result], sentence: `${about}: ${result}. ${sentence}` })),
+      .map(({ about, sentence }) => ({ tone: REHEARSAL_TONES[result], sentence: `${about}: ${result}. ${sentence}` })),
   )
 }
 
-export function legRemarks(legs: readonly DrillLeg[]): readonly Remark[] {
+export function legRemarks(legs: readonly DrillLeg[]): readonly StatusMessage[] {
   if (legs.length === 0) return [{ tone: 'warning', sentence: 'No channel was tested.' }]
   return legs.map(({ channel, ok, sentence }) => ({
     tone: ok ? 'ok' : 'critical',

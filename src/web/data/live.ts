@@ -3,14 +3,14 @@ import {
   HEARTBEAT_MS,
   type Moment,
   type Overview,
+  type OverviewUpdate,
   PAGE_PATHS,
   type Sentence,
-  type Update,
 } from '../../api/page.ts'
-import { spell, withDue } from '../../api/words/format.ts'
+import { appendDeadline, durationText } from '../../api/words/format.ts'
 import { call, relative } from './call.ts'
 import { isDenied, refreshSession, session } from './session.ts'
-import { Shared } from './shared.ts'
+import { Observable } from './shared.ts'
 
 const POLL_MS = 1_000
 /** A stream that lags by this much is either being buffered or dead. */
@@ -20,7 +20,7 @@ const STALE_AFTER_MS = HEARTBEAT_MS + 2 * MAX_LAG_MS
 const RETRY_STREAM_MS = 30_000
 
 /** The current overview. `problem` is the reason why the last request for it failed. */
-export const live = new Shared<{ readonly overview?: Overview; readonly problem?: string }>({})
+export const live = new Observable<{ readonly overview?: Overview; readonly problem?: string }>({})
 
 let last:
   | { readonly version: string; readonly now: Moment; readonly wallMs: number; readonly monotonicMs: number }
@@ -39,10 +39,10 @@ export const isStale = () => live.value.problem !== undefined || ageMs() > STALE
 /** Returns the current time on the watchdog's clock, regardless of this device's clock. */
 export const now = (): Moment => (last?.now ?? 0) + ageMs()
 
-export const ageOf = (moment: Moment) => spell(now() - moment)
+export const ageOf = (moment: Moment) => durationText(now() - moment)
 
 export function withCountdown({ sentence, due }: Sentence): string {
-  return withDue(sentence, due === undefined ? undefined : { inMs: due - now() })
+  return appendDeadline(sentence, due === undefined ? undefined : { inMs: due - now() })
 }
 
 /**
@@ -87,12 +87,12 @@ async function follow(signal: AbortSignal): Promise<void> {
     // The first request times out early in case the connection is dead. The next one gets longer in case the link is
     // only slow.
     const timeoutMs = last !== undefined && live.value.problem === undefined ? STALE_AFTER_MS : undefined
-    const reply = await call<Update>(sinceLast(PAGE_PATHS.overview), { signal, timeoutMs })
+    const reply = await call<OverviewUpdate>(sinceLast(PAGE_PATHS.overview), { signal, timeoutMs })
     if (isDenied(reply)) await refreshSession()
     if (signal.aborted) return
     if (reply.ok) {
       if (session.value === undefined || live.value.problem !== undefined) void refreshSession()
-      take(reply.value)
+      receiveUpdate(reply.value)
       if (performance.now() >= streamAtMs) {
         const ending = await stream(reply.value.now, signal)
         if (ending === 'unusable') streamAtMs = performance.now() + RETRY_STREAM_MS
@@ -105,17 +105,17 @@ async function follow(signal: AbortSignal): Promise<void> {
   }
 }
 
-type Ending = 'closed' | 'unusable' | 'aborted'
+type StreamEndReason = 'closed' | 'unusable' | 'aborted'
 
 /**
  * Applies streamed updates for as long as they arrive on time. `opened` is the server time from a poll, which proxies
  * do not buffer.
  */
-function stream(opened: Moment, signal: AbortSignal): Promise<Ending> {
+function stream(opened: Moment, signal: AbortSignal): Promise<StreamEndReason> {
   return new Promise((resolve) => {
     const offsetMs = opened - performance.now()
     const source = new EventSource(relative(sinceLast(PAGE_PATHS.stream)))
-    const end = (ending: Ending) => {
+    const end = (ending: StreamEndReason) => {
       clearTimeout(timer)
       signal.removeEventListener('abort', abort)
       source.close()
@@ -127,17 +127,17 @@ function stream(opened: Moment, signal: AbortSignal): Promise<Ending> {
     signal.addEventListener('abort', abort)
     source.onerror = giveUp
     source.onmessage = ({ data }) => {
-      const update: Update = JSON.parse(data)
+      const update: OverviewUpdate = JSON.parse(data)
       if (performance.now() + offsetMs - update.now > MAX_LAG_MS) return giveUp()
       clearTimeout(timer)
       timer = setTimeout(giveUp, HEARTBEAT_MS + MAX_LAG_MS)
       source.onerror = () => end('closed')
-      take(update)
+      receiveUpdate(update)
     }
   })
 }
 
-function take(update: Update): void {
+function receiveUpdate(update: OverviewUpdate): void {
   const before = live.value.overview
   const overview = applyUpdate(before, update)
   // Reload after an upgrade, because this script works only with the version that served it.

@@ -1,4 +1,4 @@
-import { Shared } from './shared.ts'
+import { Observable } from './shared.ts'
 
 /** True in wall display mode, which uses larger text and offers no actions. */
 export const isKiosk = new URLSearchParams(location.search).has('kiosk')
@@ -8,7 +8,7 @@ export const isKiosk = new URLSearchParams(location.search).has('kiosk')
  */
 export type Route = { readonly screen: string; readonly id: string }
 
-export const route = new Shared(current())
+export const route = new Observable(current())
 addEventListener('hashchange', () => route.set(current()))
 
 function current(): Route {

@@ -1,11 +1,11 @@
 import type { LoginRequest, Session } from '../../api/session.ts'
 import { call, type Reply } from './call.ts'
-import { Shared } from './shared.ts'
+import { Observable } from './shared.ts'
 
 export const SESSION_PATH = '/api/v1/session'
 
 /** The current session. It is undefined until the watchdog has responded. */
-export const session = new Shared<Session | undefined>(undefined)
+export const session = new Observable<Session | undefined>(undefined)
 
 /** Counts logins and logouts, so that a response from before one of them cannot undo it. */
 let changes = 0

@@ -1,7 +1,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 
 /** An observable value that lives outside the components and notifies them when it changes. */
-export class Shared<Value> {
+export class Observable<Value> {
   #value: Value
   readonly #listeners = new Set<() => void>()
 
@@ -24,7 +24,7 @@ export class Shared<Value> {
   }
 }
 
-export function useShared<Value>(shared: Shared<Value>): Value {
+export function useObservable<Value>(shared: Observable<Value>): Value {
   const [, redraw] = useState({})
   useLayoutEffect(() => shared.subscribe(() => redraw({})), [shared])
   return shared.value

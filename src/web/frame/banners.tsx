@@ -1,17 +1,17 @@
-import type { Overview, Remark } from '../../api/page.ts'
-import { spell } from '../../api/words/format.ts'
-import { clock } from '../../api/words/ups-plan.ts'
+import type { Overview, StatusMessage } from '../../api/page.ts'
+import { durationText } from '../../api/words/format.ts'
+import { formatElapsed } from '../../api/words/ups-plan.ts'
 import { ActionButton } from '../actions/button.tsx'
-import { POSTPONING } from '../actions/catalog.ts'
+import { POSTPONE_ACTION } from '../actions/catalog.ts'
 import { ageMs, ageOf, isStale, live, now } from '../data/live.ts'
 import { Icon } from '../parts/icon.tsx'
-import { Words } from '../parts/words.tsx'
+import { InlineText } from '../parts/words.tsx'
 
 /**
  * Warns that notifications are not being delivered. It is shown at the very top, because the user cannot rely on being
  * alerted.
  */
-export function UndeliveredBanner({ remarks }: { remarks: readonly Remark[] }) {
+export function UndeliveredBanner({ remarks }: { remarks: readonly StatusMessage[] }) {
   if (remarks.length === 0) return null
   return (
     <section
@@ -24,7 +24,7 @@ export function UndeliveredBanner({ remarks }: { remarks: readonly Remark[] }) {
         <span class="unseen" role="alert">
           Notification trouble:{' '}
         </span>
-        <Words text={remarks.map(({ sentence }) => sentence).join(' ')} /> <a href="#/alerts">Channels</a>
+        <InlineText text={remarks.map(({ sentence }) => sentence).join(' ')} /> <a href="#/alerts">Channels</a>
       </p>
     </section>
   )
@@ -35,7 +35,8 @@ export function ConnectionBanner() {
   const { overview, problem } = live.value
   const lost = isStale()
   if (!lost && !overview?.watchdog.stale) return null
-  const age = overview && (lost ? spell(ageMs()) : ageOf(overview.watchdog.lastRound ?? overview.watchdog.started))
+  const age =
+    overview && (lost ? durationText(ageMs()) : ageOf(overview.watchdog.lastRound ?? overview.watchdog.started))
   return (
     <div class="ribbon warning">
       <Icon name="warning" />
@@ -53,7 +54,7 @@ export function PowerFailureBanner({ tone, sentence, since, next }: NonNullable<
   const isPaused = live.value.overview?.mode.state === 'paused'
   return (
     <section class={`countdown ${tone}`} aria-label="Power failure">
-      {next?.due !== undefined && <b role="timer">{clock(Math.max(0, next.due - now()))}</b>}
+      {next?.due !== undefined && <b role="timer">{formatElapsed(Math.max(0, next.due - now()))}</b>}
       <div>
         <b>{sentence}</b> {next && <p>{next.sentence}</p>}
         {next?.due !== undefined && isPaused && <p>Recovery is paused, but that does not stop this shutdown.</p>}
@@ -62,7 +63,7 @@ export function PowerFailureBanner({ tone, sentence, since, next }: NonNullable<
           Mains failed {ageOf(since)} ago. <a href="#/ups">See the plan</a>
         </p>
       </div>
-      {next?.due !== undefined && <ActionButton action={POSTPONING} />}
+      {next?.due !== undefined && <ActionButton action={POSTPONE_ACTION} />}
     </section>
   )
 }

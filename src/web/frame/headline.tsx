@@ -3,7 +3,7 @@ import type { Overview } from '../../api/page.ts'
 import { withCountdown } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
 import { Icon } from '../parts/icon.tsx'
-import { Words } from '../parts/words.tsx'
+import { InlineText } from '../parts/words.tsx'
 
 /**
  * Shows the overall state as one sentence with a colour and an icon. `brief` selects the compact form for screens that
@@ -18,7 +18,7 @@ export function Headline({
   brief,
 }: Overview['headline'] & { stale: boolean; brief: boolean }) {
   const shown = stale ? 'unknown' : tone
-  const words = <Words text={stale ? `Last known: ${sentence}` : sentence} />
+  const words = <InlineText text={stale ? `Last known: ${sentence}` : sentence} />
   return (
     <div class={`headline ${shown} ${brief ? 'brief' : ''}`}>
       <Icon name={shown} />
@@ -26,7 +26,7 @@ export function Headline({
         {brief ? words : <h1>{words}</h1>}
         {doing && !stale && (
           <p>
-            <Words text={withCountdown(doing)} />{' '}
+            <InlineText text={withCountdown(doing)} />{' '}
             {host && location.hash !== linkTo('hosts', host) && <a href={linkTo('hosts', host)}>Details</a>}
           </p>
         )}

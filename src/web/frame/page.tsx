@@ -4,10 +4,10 @@ import { ActionDialog } from '../actions/dialog.tsx'
 import { ageOf, isStale, live } from '../data/live.ts'
 import { type Route, route } from '../data/route.ts'
 import { session } from '../data/session.ts'
-import { useShared } from '../data/shared.ts'
+import { useObservable } from '../data/shared.ts'
 import { OverviewScreen } from '../overview/overview.tsx'
 import { Note } from '../parts/tone.tsx'
-import { dotted } from '../parts/words.tsx'
+import { joinWithDots } from '../parts/words.tsx'
 import { AlertScreen } from '../screens/alert.tsx'
 import { AlertsScreen } from '../screens/alerts.tsx'
 import { AuditScreen } from '../screens/audit.tsx'
@@ -22,16 +22,19 @@ import { TopBar } from './top-bar.tsx'
 
 /** The root component. It renders on each update, and once a second for ages and countdowns. */
 export function Page() {
-  const { overview } = useShared(live)
-  const who = useShared(session)
-  const where = useShared(route)
+  const { overview } = useObservable(live)
+  const who = useObservable(session)
+  const where = useObservable(route)
   const main = useRef<HTMLElement>(null)
   const first = useRef(where)
   const [, tick] = useState({})
   const [painted, setPainted] = useState(false)
   const stale = isStale()
   // A hidden tab is not kept up to date, so its title shows no status.
-  const title = dotted(!document.hidden && (stale ? 'No connection' : overview?.headline.sentence), 'Proxmox Watchdog')
+  const title = joinWithDots(
+    !document.hidden && (stale ? 'No connection' : overview?.headline.sentence),
+    'Proxmox Watchdog',
+  )
   const needsLogin = who !== undefined && (!who.mayRead || where.screen === 'login')
 
   // The headline is painted one frame before the rest, which is slow to render on a phone.
@@ -74,7 +77,7 @@ export function Page() {
       </main>
       {overview && painted && (
         <footer class="dim">
-          {dotted(
+          {joinWithDots(
             `proxmox-watchdog ${overview.watchdog.version}`,
             `started ${ageOf(overview.watchdog.started)} ago`,
             overview.watchdog.lastRound !== undefined && `last round ${ageOf(overview.watchdog.lastRound)} ago`,

@@ -1,26 +1,26 @@
-import type { ClusterRow, Remark } from '../../api/page.ts'
+import type { ClusterRow, StatusMessage } from '../../api/page.ts'
 import { linkTo } from '../data/route.ts'
 import { Card, Facts } from '../parts/card.tsx'
 import { Badge, Meter, Note } from '../parts/tone.tsx'
-import { Remarks } from '../parts/words.tsx'
+import { StatusList } from '../parts/words.tsx'
 
-const STORAGES_IN_SIGHT = 3
+const VISIBLE_STORAGES = 3
 
 /** Shows one cluster. `said` lists the problems that the top of the page already shows, which the card omits. */
-export function ClusterCard({ cluster, said }: { cluster: ClusterRow; said: readonly Remark[] }) {
+export function ClusterCard({ cluster, said }: { cluster: ClusterRow; said: readonly StatusMessage[] }) {
   const { id, quorum, nodes, storages, trusted } = cluster
   // The margin is highlighted only while the cluster has quorum.
   const [votes, margin] = trusted ? quorum.sentence.split(/; (?=[^;]*$)/) : [quorum.sentence]
-  const inSight = storages.filter(
-    ({ tone }, index) => index < STORAGES_IN_SIGHT || tone === 'warning' || tone === 'critical',
+  const visibleStorages = storages.filter(
+    ({ tone }, index) => index < VISIBLE_STORAGES || tone === 'warning' || tone === 'critical',
   )
-  const others = storages.filter((storage) => !inSight.includes(storage))
+  const others = storages.filter((storage) => !visibleStorages.includes(storage))
   return (
     <Card title={`Cluster ${id}`} aside={!trusted && <Badge tone="unknown">last known state</Badge>}>
       <Note tone={quorum.tone}>
         <b class="margin">{margin ?? votes}</b> {margin && <span class="dim">{votes}</span>}
       </Note>
-      <Remarks
+      <StatusList
         remarks={cluster.troubles.filter((trouble) => !said.some(({ sentence }) => sentence === trouble.sentence))}
       />
       <ul class="row" aria-label="Nodes">
@@ -35,9 +35,9 @@ export function ClusterCard({ cluster, said }: { cluster: ClusterRow; said: read
       </ul>
       <Facts
         rows={[
-          ['QDevice', toned(cluster.qdevice)],
-          ['HA', toned(cluster.ha)],
-          ['Ceph', toned(cluster.ceph)],
+          ['QDevice', renderStatus(cluster.qdevice)],
+          ['HA', renderStatus(cluster.ha)],
+          ['Ceph', renderStatus(cluster.ceph)],
           [
             'Guests',
             cluster.guests && (
@@ -48,7 +48,7 @@ export function ClusterCard({ cluster, said }: { cluster: ClusterRow; said: read
           ],
         ]}
       />
-      <Storages storages={inSight} />
+      <Storages storages={visibleStorages} />
       {others.length > 0 && (
         <details>
           <summary>More storage ({others.length})</summary>
@@ -65,7 +65,7 @@ function Storages({ storages }: Pick<ClusterRow, 'storages'>) {
       {storages.map((storage) => (
         <li key={storage.name}>
           <p class="row spread">
-            <span>{storage.name}</span> {toned(storage)}
+            <span>{storage.name}</span> {renderStatus(storage)}
           </p>
           <Meter tone={storage.tone === 'ok' ? 'unknown' : storage.tone} ratio={storage.usedRatio ?? 0} />
         </li>
@@ -74,6 +74,6 @@ function Storages({ storages }: Pick<ClusterRow, 'storages'>) {
   )
 }
 
-function toned(remark: Remark | undefined) {
+function renderStatus(remark: StatusMessage | undefined) {
   return remark && <span class={remark.tone === 'ok' ? undefined : `toned ${remark.tone}`}>{remark.sentence}</span>
 }

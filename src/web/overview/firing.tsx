@@ -6,12 +6,12 @@ import { ageOf } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
 import { LongList } from '../parts/long-list.tsx'
-import { SEVERITY_TONE, Signed } from '../parts/tone.tsx'
-import { dotted } from '../parts/words.tsx'
+import { SEVERITY_TONE, WithStatusIcon } from '../parts/tone.tsx'
+import { joinWithDots } from '../parts/words.tsx'
 
 const MUTED = { silence: 'silenced', inhibition: 'inhibited' } as const
 
-export function Firing({
+export function FiringAlerts({
   alerts,
   total,
   aside,
@@ -36,19 +36,19 @@ function AlertLine({ alert }: { alert: AlertRow }) {
   const { id, severity, summary, started, acknowledgedBy, muted } = alert
   return (
     <li class="item with-buttons">
-      <Signed tone={SEVERITY_TONE[severity]}>
+      <WithStatusIcon tone={SEVERITY_TONE[severity]}>
         <a class="name summary" href={linkTo('alerts', id)}>
           {summary || alert.name}
         </a>
         <p class="dim">
-          {dotted(
+          {joinWithDots(
             severity,
             `for ${ageOf(started)}`,
             muted && MUTED[muted],
             acknowledgedBy && `acknowledged by ${acknowledgedBy}`,
           )}
         </p>
-      </Signed>
+      </WithStatusIcon>
       <AlertButtons {...alert} />
     </li>
   )

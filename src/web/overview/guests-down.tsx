@@ -1,7 +1,7 @@
 import type { GuestRow } from '../../api/page.ts'
 import { linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
-import { Signed } from '../parts/tone.tsx'
+import { WithStatusIcon } from '../parts/tone.tsx'
 
 /** The list is limited, because all guests may be down after a power failure and the hosts below it matter more. */
 const MAX_GUESTS = 10
@@ -13,12 +13,12 @@ export function GuestsDown({ guests }: { guests: readonly GuestRow[] }) {
       <ul class="tight">
         {guests.slice(0, MAX_GUESTS).map(({ id, name, vmid, node, cluster }) => (
           <li key={id}>
-            <Signed tone="critical">
+            <WithStatusIcon tone="critical">
               <b>{name}</b>{' '}
               <span class="dim">
                 {vmid} on {node}, cluster {cluster}
               </span>
-            </Signed>
+            </WithStatusIcon>
           </li>
         ))}
       </ul>

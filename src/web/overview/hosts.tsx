@@ -1,5 +1,5 @@
 import { useMemo, useState } from 'preact/hooks'
-import { ANSWER, BAR_ROUNDS, type HostRow } from '../../api/page.ts'
+import { BAR_ROUNDS, type HostRow, ROUND_SYMBOLS } from '../../api/page.ts'
 import { watts } from '../../api/words/power.ts'
 import { count } from '../../core/phrase.ts'
 import { ageOf, withCountdown } from '../data/live.ts'
@@ -8,7 +8,7 @@ import { Card } from '../parts/card.tsx'
 import { matches, TextField } from '../parts/fields.tsx'
 import { LongList } from '../parts/long-list.tsx'
 import { Badge } from '../parts/tone.tsx'
-import { dotted, Words } from '../parts/words.tsx'
+import { InlineText, joinWithDots } from '../parts/words.tsx'
 
 const MIN_HOSTS_TO_SEARCH = 13
 
@@ -50,18 +50,18 @@ function HostLine({ host }: { host: HostRow }) {
         <HostState host={host} />
       </div>
       <p class="numbers dim">
-        {dotted(watts(host.watts), host.watchedOnly ? 'only watched' : `${host.cycles}/${host.maxCycles} cycles`)}
+        {joinWithDots(watts(host.watts), host.watchedOnly ? 'only watched' : `${host.cycles}/${host.maxCycles} cycles`)}
       </p>
       <HistoryBar answers={host.answers} />
       <div class="remarks tight">
         {host.next && (
           <p>
-            <b>Next:</b> <Words text={withCountdown(host.next)} />
+            <b>Next:</b> <InlineText text={withCountdown(host.next)} />
           </p>
         )}
         {host.remarks.map((text) => (
           <p key={text} class="dim">
-            <Words text={text} />
+            <InlineText text={text} />
           </p>
         ))}
       </div>
@@ -83,10 +83,10 @@ export function HostState({ host }: { host: HostRow }) {
 
 /** A worse round gets a taller mark, so that the bar can be read without colour. */
 const MARKS = [
-  [ANSWER.unknown, 'unknown', 6],
-  [ANSWER.all, 'ok', 6],
-  [ANSWER.some, 'warning', 8],
-  [ANSWER.none, 'critical', 10],
+  [ROUND_SYMBOLS.unknown, 'unknown', 6],
+  [ROUND_SYMBOLS.all, 'ok', 6],
+  [ROUND_SYMBOLS.some, 'warning', 8],
+  [ROUND_SYMBOLS.none, 'critical', 10],
 ] as const
 
 /** Draws one mark for each probe round, with the newest on the right. */
@@ -95,8 +95,8 @@ export function HistoryBar({ answers }: { answers: string }) {
 }
 
 function drawBar(answers: string) {
-  const rounds = [...answers.padStart(BAR_ROUNDS, ANSWER.unknown)]
-  const replies = rounds.filter((round) => round === ANSWER.all || round === ANSWER.some).length
+  const rounds = [...answers.padStart(BAR_ROUNDS, ROUND_SYMBOLS.unknown)]
+  const replies = rounds.filter((round) => round === ROUND_SYMBOLS.all || round === ROUND_SYMBOLS.some).length
   return (
     <svg
       class="history"

@@ -1,10 +1,10 @@
 import type { Overview } from '../../api/page.ts'
 import { isKiosk, linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
-import { Remarks } from '../parts/words.tsx'
+import { StatusList } from '../parts/words.tsx'
 import { EventList } from '../screens/events.tsx'
 import { ClusterCard } from './cluster.tsx'
-import { Firing } from './firing.tsx'
+import { FiringAlerts } from './firing.tsx'
 import { GuestsDown } from './guests-down.tsx'
 import { Hosts } from './hosts.tsx'
 import { PowerStrips } from './power-strip.tsx'
@@ -28,11 +28,11 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
     <>
       {troubles.length > 0 && (
         <Card title="Other problems">
-          <Remarks remarks={troubles} />
+          <StatusList remarks={troubles} />
         </Card>
       )}
       {alerts.length > 0 && (
-        <Firing alerts={alerts.slice(0, MAX_ALERTS)} total={firing} aside={more('alerts', 'All alerts')} />
+        <FiringAlerts alerts={alerts.slice(0, MAX_ALERTS)} total={firing} aside={moreLink('alerts', 'All alerts')} />
       )}
       {guestsDown.length > 0 && <GuestsDown guests={guestsDown} />}
     </>
@@ -43,7 +43,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
   const clusterCards = clusters.map((cluster) => (
     <ClusterCard key={cluster.id} cluster={cluster} said={[overview.headline, ...troubles]} />
   ))
-  const upsCard = ups && <UpsCard {...ups} aside={more('ups', 'Power plan')} />
+  const upsCard = ups && <UpsCard {...ups} aside={moreLink('ups', 'Power plan')} />
   const { pair } = overview
   const instances = pair && (
     <Card
@@ -57,7 +57,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
         )
       }
     >
-      <Remarks remarks={pair.instances} />
+      <StatusList remarks={pair.instances} />
     </Card>
   )
 
@@ -99,7 +99,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
       </div>
       <div class="stack">
         {patching && <PatchingCard {...patching} />}
-        <Card title="Recent events" aside={more('events', 'All events')}>
+        <Card title="Recent events" aside={moreLink('events', 'All events')}>
           <EventList events={events.slice(0, MAX_EVENTS)} />
         </Card>
         {manyHosts && hostList}
@@ -108,7 +108,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
   )
 }
 
-function more(screen: string, label: string) {
+function moreLink(screen: string, label: string) {
   return (
     !isKiosk && (
       <a class="more" href={linkTo(screen)}>

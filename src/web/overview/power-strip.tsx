@@ -2,19 +2,19 @@ import { useState } from 'preact/hooks'
 import type { DeviceRow, OutletRow } from '../../api/page.ts'
 import { outletName, watts } from '../../api/words/power.ts'
 import { ActionButton, offersActions, propose } from '../actions/button.tsx'
-import { switching } from '../actions/catalog.ts'
+import { switchAction } from '../actions/catalog.ts'
 import { Card } from '../parts/card.tsx'
 import { Note } from '../parts/tone.tsx'
-import { dotted, Words } from '../parts/words.tsx'
+import { InlineText, joinWithDots } from '../parts/words.tsx'
 
 /**
  * The list is paged, because a site with a BMC in each host has as many devices as hosts. Devices with problems come
  * first.
  */
-const DEVICES_AT_ONCE = 12
+const INITIAL_DEVICE_COUNT = 12
 
 export function PowerStrips({ devices }: { devices: readonly DeviceRow[] }) {
-  const [shown, setShown] = useState(DEVICES_AT_ONCE)
+  const [shown, setShown] = useState(INITIAL_DEVICE_COUNT)
   return (
     <>
       {devices.slice(0, shown).map((device) => (
@@ -34,10 +34,13 @@ function PowerStrip({ device }: { device: DeviceRow }) {
   const metered = outlets.flatMap((outlet) => outlet.watts ?? [])
   const total = metered.length > 0 && !stale && watts(metered.reduce((sum, each) => sum + each))
   return (
-    <Card title={`Power device ${id}`} aside={<span class="dim">{dotted(device.model ?? device.driver, total)}</span>}>
+    <Card
+      title={`Power device ${id}`}
+      aside={<span class="dim">{joinWithDots(device.model ?? device.driver, total)}</span>}
+    >
       {device.tone !== 'ok' && (
         <Note tone={device.tone}>
-          <Words text={device.sentence} />
+          <InlineText text={device.sentence} />
         </Note>
       )}
       {device.replaced && (
@@ -86,7 +89,7 @@ function Socket({ outlet, stale }: { outlet: OutletRow; stale: boolean }) {
       </svg>
       {host === undefined ? <span>{label ?? 'no host'}</span> : <b>{host}</b>}{' '}
       <span class={overLimit ? 'critical toned' : 'dim'}>
-        {stale && state !== 'unknown' ? `was ${state}` : dotted(state, state === 'on' && watts(outlet.watts))}
+        {stale && state !== 'unknown' ? `was ${state}` : joinWithDots(state, state === 'on' && watts(outlet.watts))}
       </span>
     </>
   )
@@ -96,7 +99,7 @@ function Socket({ outlet, stale }: { outlet: OutletRow; stale: boolean }) {
       type="button"
       class="outlet"
       aria-haspopup="dialog"
-      onClick={() => propose(switching(target, state === 'off' ? 'on' : 'cycle'))}
+      onClick={() => propose(switchAction(target, state === 'off' ? 'on' : 'cycle'))}
     >
       {face}
     </button>

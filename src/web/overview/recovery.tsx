@@ -1,19 +1,19 @@
 import type { Overview } from '../../api/page.ts'
 import { ActionButton } from '../actions/button.tsx'
-import { pausing } from '../actions/catalog.ts'
+import { pauseAction } from '../actions/catalog.ts'
 import { Card } from '../parts/card.tsx'
 import { LongList } from '../parts/long-list.tsx'
-import { Words } from '../parts/words.tsx'
+import { InlineText } from '../parts/words.tsx'
 
 /** Shows whether automatic recovery is armed, and the active operator requests. */
 export function Recovery({ mode, requests }: Pick<Overview, 'mode' | 'requests'>) {
   return (
     <Card
       title="Recovery"
-      aside={<ActionButton action={mode.resumable ? { order: 'resume', target: '*' } : pausing('*')} />}
+      aside={<ActionButton action={mode.resumable ? { order: 'resume', target: '*' } : pauseAction('*')} />}
     >
       <p class="dim">
-        <Words text={mode.sentence} />
+        <InlineText text={mode.sentence} />
       </p>
       {requests.length > 0 && (
         <LongList

@@ -5,7 +5,7 @@ import { ageOf } from '../data/live.ts'
 import { Card } from '../parts/card.tsx'
 import { LongList } from '../parts/long-list.tsx'
 import { Badge, Meter } from '../parts/tone.tsx'
-import { dotted, Sentences, Words } from '../parts/words.tsx'
+import { InlineText, joinWithDots, Sentences } from '../parts/words.tsx'
 
 export function isUpdating(run: NonNullable<Overview['updates']>['run']): boolean {
   return run !== undefined && run.state !== 'finished' && run.state !== 'aborted'
@@ -20,7 +20,7 @@ export function UpdatesCard({ schedule, run }: NonNullable<Overview['updates']>)
         <div class="tight">
           <p class="row">
             <Badge tone={RUN_TONES[run.state]}>{run.state}</Badge>{' '}
-            <span class="dim">{dotted(`${live ? 'started ' : ''}${ageOf(run.since)} ago`, run.progress)}</span>
+            <span class="dim">{joinWithDots(`${live ? 'started ' : ''}${ageOf(run.since)} ago`, run.progress)}</span>
           </p>
           {live && <Meter tone={RUN_TONES[run.state]} ratio={run.doneRatio} />}
           <Sentences of={run.sentences} />
@@ -33,14 +33,14 @@ export function UpdatesCard({ schedule, run }: NonNullable<Overview['updates']>)
             <li key={name} class="item">
               <p class="row">
                 <b>{name}</b> <Badge tone={tone}>{text}</Badge>{' '}
-                <span class="dim">{dotted(since !== undefined && `for ${ageOf(since)}`, details)}</span>
+                <span class="dim">{joinWithDots(since !== undefined && `for ${ageOf(since)}`, details)}</span>
               </p>
             </li>
           )}
         />
       ) : (
         <p class="dim">
-          <Words text={schedule} />
+          <InlineText text={schedule} />
         </p>
       )}
       <div class="row">

@@ -1,11 +1,11 @@
 import type { ComponentChildren } from 'preact'
 import type { Overview, UnitRow } from '../../api/page.ts'
-import { spell } from '../../api/words/format.ts'
+import { durationText } from '../../api/words/format.ts'
 import { chargeOf, loadOf, statusOf } from '../../api/words/ups.ts'
 import { ageOf } from '../data/live.ts'
 import { Card } from '../parts/card.tsx'
 import { Badge, Meter, Note } from '../parts/tone.tsx'
-import { dotted, Sentences } from '../parts/words.tsx'
+import { joinWithDots, Sentences } from '../parts/words.tsx'
 
 export function UpsCard({
   units,
@@ -30,14 +30,14 @@ function Unit({ unit }: { unit: UnitRow }) {
   const { name, tone, supply, since, chargePercent, runtimeMs } = unit
   const figures = [
     ['Charge', chargeOf(unit)],
-    ['Time left', runtimeMs === undefined ? '' : spell(runtimeMs)],
+    ['Time left', runtimeMs === undefined ? '' : durationText(runtimeMs)],
     ['Load', loadOf(unit)],
   ]
   return (
     <div class="tight">
       <p class="row">
         <b>{name}</b> <Badge tone={tone}>{supply === 'unknown' ? supply : `on ${supply}`}</Badge>{' '}
-        <span class="dim">{dotted(since !== undefined && `for ${ageOf(since)}`, statusOf(unit))}</span>
+        <span class="dim">{joinWithDots(since !== undefined && `for ${ageOf(since)}`, statusOf(unit))}</span>
       </p>
       {!unit.heard && <Note tone="warning">{unit.why ?? 'No reply.'}</Note>}
       <dl class="figures">

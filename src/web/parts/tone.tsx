@@ -19,7 +19,7 @@ export function Badge({ tone, children }: Props) {
 }
 
 /** Renders text with a status icon beside it. */
-export function Signed({ tone, children }: Props) {
+export function WithStatusIcon({ tone, children }: Props) {
   return (
     <div class={`signed ${tone}`}>
       <Icon name={tone} />
@@ -32,7 +32,7 @@ export function Signed({ tone, children }: Props) {
 export function Note({ tone, children }: Props) {
   return (
     <div class={`note ${tone}`}>
-      <Signed tone={tone}>{children}</Signed>
+      <WithStatusIcon tone={tone}>{children}</WithStatusIcon>
     </div>
   )
 }

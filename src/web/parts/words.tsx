@@ -1,19 +1,19 @@
-import type { Remark } from '../../api/page.ts'
-import { Signed } from './tone.tsx'
+import type { StatusMessage } from '../../api/page.ts'
+import { WithStatusIcon } from './tone.tsx'
 
 /** Renders a sentence with its `commands` formatted as code. The text is never interpreted as HTML. */
-export function Words({ text }: { text: string }) {
+export function InlineText({ text }: { text: string }) {
   return <>{text.split(/`([^`]+)`/).map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}</>
 }
 
-export function Remarks({ remarks }: { remarks: readonly Remark[] }) {
+export function StatusList({ remarks }: { remarks: readonly StatusMessage[] }) {
   return (
     <ul class="tight sentences">
       {remarks.map(({ tone, sentence }, index) => (
         <li key={index}>
-          <Signed tone={tone}>
-            <Words text={sentence} />
-          </Signed>
+          <WithStatusIcon tone={tone}>
+            <InlineText text={sentence} />
+          </WithStatusIcon>
         </li>
       ))}
     </ul>
@@ -25,7 +25,7 @@ export function Sentences({ of }: { of: readonly string[] }) {
     <ul class="tight sentences">
       {of.map((text, index) => (
         <li key={index}>
-          <Words text={text} />
+          <InlineText text={text} />
         </li>
       ))}
     </ul>
@@ -33,6 +33,6 @@ export function Sentences({ of }: { of: readonly string[] }) {
 }
 
 /** Joins the non-empty parts with a middle dot, as in `a · b`. */
-export function dotted(...parts: readonly (string | false | undefined)[]): string {
+export function joinWithDots(...parts: readonly (string | false | undefined)[]): string {
   return parts.filter(Boolean).join(' · ')
 }

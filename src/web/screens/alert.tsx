@@ -10,7 +10,7 @@ import { Card, Facts } from '../parts/card.tsx'
 import { Fetched, useFetch } from '../parts/fetched.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
 import { Badge, SEVERITY_TONE, type Tone } from '../parts/tone.tsx'
-import { dotted } from '../parts/words.tsx'
+import { joinWithDots } from '../parts/words.tsx'
 
 const KIND_TONE: Partial<Record<AlertReport['timeline'][number]['kind'], Tone>> = {
   fired: 'critical',
@@ -133,7 +133,7 @@ function Notified({ deliveries }: { deliveries: readonly Delivery[] }) {
                 <b>{delivery.channel}</b> <Badge tone={DELIVERY_TONE[delivery.state]}>{delivery.state}</Badge>
               </p>
               <p class="dim">
-                {dotted(
+                {joinWithDots(
                   localTime((delivery.delivered ?? delivery.created).at),
                   `receiver ${delivery.receiver}`,
                   deliveryRemarks(delivery),

@@ -1,17 +1,17 @@
 import type { Alert, AlertingReport, NotificationChannel } from '../../api/alerts.ts'
 import type { Overview } from '../../api/page.ts'
 import { alertRemarks } from '../../api/words/alerts.ts'
-import { spell, until } from '../../api/words/format.ts'
+import { durationText, formatTimeUntil } from '../../api/words/format.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { legRemarks } from '../actions/outcome.ts'
 import { now } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
-import { Firing } from '../overview/firing.tsx'
+import { FiringAlerts } from '../overview/firing.tsx'
 import { Card } from '../parts/card.tsx'
 import { Fetched, useFetch } from '../parts/fetched.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
 import { Badge } from '../parts/tone.tsx'
-import { dotted, Remarks } from '../parts/words.tsx'
+import { joinWithDots, StatusList } from '../parts/words.tsx'
 
 export function AlertsScreen({ overview }: { overview: Overview }) {
   return (
@@ -19,12 +19,12 @@ export function AlertsScreen({ overview }: { overview: Overview }) {
       <h1>Alerts</h1>
       <div class="columns">
         <div class="stack">
-          <Firing alerts={overview.alerts} total={overview.firing} />
+          <FiringAlerts alerts={overview.alerts} total={overview.firing} />
           {overview.silences.length > 0 && <Silences silences={overview.silences} />}
         </div>
         <div class="stack">
           <Channels />
-          <Past firing={overview.firing} />
+          <PastAlerts firing={overview.firing} />
         </div>
       </div>
     </>
@@ -39,7 +39,7 @@ function Silences({ silences }: Pick<Overview, 'silences'>) {
           <li key={id} class="with-buttons">
             <div>
               <code>{matchers.join(', ')}</code>
-              <p class="dim">{dotted(`ends ${until(ends - now())}`, `by ${by}`, comment)}</p>
+              <p class="dim">{joinWithDots(`ends ${formatTimeUntil(ends - now())}`, `by ${by}`, comment)}</p>
             </div>
             <ActionButton action={{ order: 'end-silence', id }} />
           </li>
@@ -67,8 +67,8 @@ function Channels() {
             )}
             {drill && (
               <>
-                <h3>Last drill, {spell(drill.started.agoMs)} ago</h3>
-                <Remarks remarks={legRemarks(drill.legs)} />
+                <h3>Last drill, {durationText(drill.started.agoMs)} ago</h3>
+                <StatusList remarks={legRemarks(drill.legs)} />
               </>
             )}
           </>
@@ -82,13 +82,13 @@ function Channel({ name, type, failing, queued, dead, lastDelivered }: Notificat
   return (
     <li>
       <p class="row">
-        <b>{name}</b> {failing && <Badge tone="critical">failing for {spell(failing.since.agoMs)}</Badge>}
+        <b>{name}</b> {failing && <Badge tone="critical">failing for {durationText(failing.since.agoMs)}</Badge>}
       </p>
       {failing?.error && <p class="sentences">{failing.error.sentence}</p>}
       <p class="dim">
-        {dotted(
+        {joinWithDots(
           type !== name && type,
-          lastDelivered ? `last delivered ${spell(lastDelivered.agoMs)} ago` : 'nothing delivered yet',
+          lastDelivered ? `last delivered ${durationText(lastDelivered.agoMs)} ago` : 'nothing delivered yet',
           queued > 0 && `${queued} waiting`,
           dead > 0 && `${dead} never arrived`,
         )}
@@ -97,7 +97,7 @@ function Channel({ name, type, failing, queued, dead, lastDelivered }: Notificat
   )
 }
 
-function Past({ firing }: Pick<Overview, 'firing'>) {
+function PastAlerts({ firing }: Pick<Overview, 'firing'>) {
   const recent = useFetch<{ alerts: Alert[] }>('/api/v1/alerts?limit=50', { everyMs: 15_000, on: firing })
   const entries = (recent.value?.alerts ?? [])
     .filter(({ status }) => status !== 'firing')
@@ -109,7 +109,7 @@ function Past({ firing }: Pick<Overview, 'firing'>) {
           <a class="name summary" href={linkTo('alerts', alert.id)}>
             {alert.summary || alert.name}
           </a>
-          <p class="dim">{dotted(alert.status, alertRemarks(alert))}</p>
+          <p class="dim">{joinWithDots(alert.status, alertRemarks(alert))}</p>
         </>
       ),
     }))

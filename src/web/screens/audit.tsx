@@ -4,7 +4,7 @@ import { ageOf } from '../data/live.ts'
 import { Facts } from '../parts/card.tsx'
 import { Fetched, useFetch } from '../parts/fetched.tsx'
 import { Badge } from '../parts/tone.tsx'
-import { Words } from '../parts/words.tsx'
+import { InlineText } from '../parts/words.tsx'
 
 /** The audit screen. An audit inspects every node, so it runs on request and not on a timer. */
 export function AuditScreen() {
@@ -38,7 +38,7 @@ function Finding({ group }: { group: readonly AuditFinding[] }) {
   if (first === undefined) return null
   const remedies = [...new Set(group.map(({ remedy }) => remedy))].map((text) => (
     <p key={text}>
-      <Words text={text} />
+      <InlineText text={text} />
     </p>
   ))
   return (
@@ -49,13 +49,14 @@ function Finding({ group }: { group: readonly AuditFinding[] }) {
       <ul class="tight">
         {group.map((finding, index) => (
           <li key={index}>
-            <Words text={finding.sentence} /> <span class="dim">{placeOf(finding) && `(${placeOf(finding)})`}</span>
+            <InlineText text={finding.sentence} />{' '}
+            <span class="dim">{placeOf(finding) && `(${placeOf(finding)})`}</span>
           </li>
         ))}
       </ul>
       <Facts
         rows={[
-          ['Why', <Words key="why" text={first.why} />],
+          ['Why', <InlineText key="why" text={first.why} />],
           ['Fix', remedies],
         ]}
       />

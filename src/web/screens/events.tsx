@@ -5,9 +5,9 @@ import { count } from '../../core/phrase.ts'
 import { Fetched, useFetch } from '../parts/fetched.tsx'
 import { Choice, matches, type Options, TextField } from '../parts/fields.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
-import { dotted, Words } from '../parts/words.tsx'
+import { InlineText, joinWithDots } from '../parts/words.tsx'
 
-const AT_FIRST = 100
+const INITIAL_EVENT_COUNT = 100
 /** The maximum number of events that the API returns in one request. */
 const MAX_EVENTS = 1000
 const RANK = { debug: 0, info: 0, warning: 1, critical: 2 } as const
@@ -37,7 +37,10 @@ export function EventsScreen({ host: linked, overview }: { host: string; overvie
         .reverse(),
     [events, rank, search],
   )
-  const list = useMemo(() => <EventList events={older ? found : found.slice(0, AT_FIRST)} codes />, [found, older])
+  const list = useMemo(
+    () => <EventList events={older ? found : found.slice(0, INITIAL_EVENT_COUNT)} codes />,
+    [found, older],
+  )
   return (
     <>
       <h1>Events</h1>
@@ -47,21 +50,21 @@ export function EventsScreen({ host: linked, overview }: { host: string; overvie
             label="Host"
             value={host}
             set={setHost}
-            options={allOr([host, ...overview.hosts.map(({ id }) => id)])}
+            options={optionsWithAll([host, ...overview.hosts.map(({ id }) => id)])}
           />
           <Choice label="Severity" value={rank} set={setRank} options={SEVERITIES} />
           <Choice
             label="Code"
             value={code}
             set={setCode}
-            options={allOr([code, ...(events ?? []).map((event) => event.code)])}
+            options={optionsWithAll([code, ...(events ?? []).map((event) => event.code)])}
           />
           <TextField label="Search" value={search} set={setSearch} />
         </div>
         <Fetched from={log}>{() => list}</Fetched>
-        {!older && found.length > AT_FIRST ? (
+        {!older && found.length > INITIAL_EVENT_COUNT ? (
           <button type="button" onClick={() => setOlder(true)}>
-            Show {count(found.length - AT_FIRST, 'older event')}
+            Show {count(found.length - INITIAL_EVENT_COUNT, 'older event')}
           </button>
         ) : (
           events?.length === MAX_EVENTS && (
@@ -75,7 +78,7 @@ export function EventsScreen({ host: linked, overview }: { host: string; overvie
   )
 }
 
-function allOr(names: readonly string[]): Options<string> {
+function optionsWithAll(names: readonly string[]): Options<string> {
   return [...new Set(['', ...names])].sort().map((name) => [name, name || 'all'])
 }
 
@@ -90,7 +93,7 @@ export function EventList({ events, codes }: { events: readonly Event[]; codes?:
           tone: grave ? severity : 'unknown',
           text: (
             <>
-              <Words text={sentence} /> {codes && <p class="dim">{dotted(grave && severity, code)}</p>}
+              <InlineText text={sentence} /> {codes && <p class="dim">{joinWithDots(grave && severity, code)}</p>}
             </>
           ),
         }

@@ -1,14 +1,14 @@
 import { useState } from 'preact/hooks'
 import type { Guest, Guests } from '../../api/cluster.ts'
 import type { Overview } from '../../api/page.ts'
-import { percent, share } from '../../api/words/format.ts'
+import { formatUsage, percent } from '../../api/words/format.ts'
 import { path } from '../data/call.ts'
 import { Card } from '../parts/card.tsx'
 import { Fetched, useFetch } from '../parts/fetched.tsx'
 import { matches, TextField } from '../parts/fields.tsx'
 import { LongList } from '../parts/long-list.tsx'
 import { Badge, Note } from '../parts/tone.tsx'
-import { dotted } from '../parts/words.tsx'
+import { joinWithDots } from '../parts/words.tsx'
 
 /** Lists the guests of one cluster, or of all clusters. */
 export function GuestsScreen({ cluster, overview }: { cluster: string; overview: Overview }) {
@@ -60,12 +60,12 @@ function GuestLine({ guest, trusted }: { guest: Guest; trusted: boolean }) {
         </span>
       </p>
       <p class="dim">
-        {dotted(
+        {joinWithDots(
           ...guest.tags,
           guest.lock && `locked: ${guest.lock}`,
           guest.haState && `HA: ${guest.haState}`,
           guest.running === true &&
-            `CPU ${percent(guest.cpuRatio)} · ${share(guest.memoryBytes, guest.memoryMaxBytes)}`,
+            `CPU ${percent(guest.cpuRatio)} · ${formatUsage(guest.memoryBytes, guest.memoryMaxBytes)}`,
         )}
       </p>
     </li>

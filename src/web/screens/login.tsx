@@ -5,15 +5,15 @@ import { route } from '../data/route.ts'
 import { logIn, SESSION_PATH } from '../data/session.ts'
 import { TextField } from '../parts/fields.tsx'
 import { Note } from '../parts/tone.tsx'
-import { Words } from '../parts/words.tsx'
+import { InlineText } from '../parts/words.tsx'
 
 /** The screen to return to after logging in, such as the alert that a notification links to. */
 let destination = '#/'
-function remember() {
+function rememberDestination() {
   if (route.value.screen !== 'login') destination = location.hash || '#/'
 }
-remember()
-route.subscribe(remember)
+rememberDestination()
+route.subscribe(rememberDestination)
 
 export function LoginScreen({ who }: { who: Session }) {
   const done = who.user !== undefined && who.mayRead
@@ -50,7 +50,7 @@ export function LoginForm({ who }: { who: Session }) {
       {problem && !busy && (
         <div role="alert">
           <Note tone="critical">
-            <Words text={problem} />
+            <InlineText text={problem} />
           </Note>
         </div>
       )}

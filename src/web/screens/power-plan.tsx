@@ -1,8 +1,8 @@
 import { type Overview, PAGE_PATHS, type PowerPlan } from '../../api/page.ts'
-import type { UpsAnswer, UpsOutage } from '../../api/ups.ts'
-import { NO_UPS, outageSentence, stageSentence } from '../../api/words/ups.ts'
-import { clock } from '../../api/words/ups-plan.ts'
-import { spell } from '../../core/phrase.ts'
+import type { UpsOutage, UpsStatusResponse } from '../../api/ups.ts'
+import { describeStageProgress, NO_UPS, outageSentence } from '../../api/words/ups.ts'
+import { formatElapsed } from '../../api/words/ups-plan.ts'
+import { durationText } from '../../core/phrase.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { ageOf } from '../data/live.ts'
 import { UpsCard } from '../overview/ups.tsx'
@@ -11,7 +11,7 @@ import { Fetched, useFetch } from '../parts/fetched.tsx'
 import { LongList } from '../parts/long-list.tsx'
 import { DatedTimeline, Timeline } from '../parts/timeline.tsx'
 import { Meter } from '../parts/tone.tsx'
-import { dotted, Remarks, Sentences } from '../parts/words.tsx'
+import { joinWithDots, Sentences, StatusList } from '../parts/words.tsx'
 
 export function PowerPlanScreen({ overview }: { overview: Overview }) {
   return (
@@ -28,7 +28,7 @@ function Plan({ ups, powerFailure, events }: Overview & { ups: object }) {
     on: powerFailure?.next?.sentence,
     slow: true,
   })
-  const record = useFetch<UpsAnswer>('/api/v1/ups', { everyMs: 5_000, on: events })
+  const record = useFetch<UpsStatusResponse>('/api/v1/ups', { everyMs: 5_000, on: events })
   return (
     <div class="columns">
       <div class="stack">
@@ -69,11 +69,11 @@ function Plan({ ups, powerFailure, events }: Overview & { ups: object }) {
 function Forecast({ risks, clusters, timeline, assumptions }: PowerPlan) {
   return (
     <>
-      <Remarks remarks={risks} />
+      <StatusList remarks={risks} />
       <Sentences of={clusters} />
       <Timeline
         entries={timeline.map(({ afterMs, sentence, supposed }) => ({
-          when: `+${clock(afterMs)}`,
+          when: `+${formatElapsed(afterMs)}`,
           tone: supposed ? 'unknown' : 'info',
           text: supposed ? <i>{sentence}</i> : sentence,
         }))}
@@ -100,9 +100,9 @@ function Runtimes({ hosts }: Pick<PowerPlan, 'hosts'>) {
               <p class="row spread">
                 <b>{host}</b>{' '}
                 <span class="dim">
-                  {dotted(
+                  {joinWithDots(
                     stage === undefined ? 'stays up' : `stage ${stage}`,
-                    endMs !== undefined && `${crashes ? 'power lost' : 'off'} after ${spell(endMs)}`,
+                    endMs !== undefined && `${crashes ? 'power lost' : 'off'} after ${durationText(endMs)}`,
                   )}
                 </span>
               </p>
@@ -121,12 +121,14 @@ function Runtimes({ hosts }: Pick<PowerPlan, 'hosts'>) {
 function Outage({ outage }: { outage: UpsOutage }) {
   return (
     <Card title="So far">
-      <Sentences of={[outageSentence(outage), ...outage.stages.map((stage) => `Stage ${stageSentence(stage)}`)]} />
+      <Sentences
+        of={[outageSentence(outage), ...outage.stages.map((stage) => `Stage ${describeStageProgress(stage)}`)]}
+      />
       {/* The plan lists a host as `running` until its turn comes, even if it is down, so those rows are hidden. */}
       <Facts
         rows={outage.hosts
           .filter(({ step, error }) => step !== 'running' || error)
-          .map(({ host, step, error }) => [host, dotted(step, error)])}
+          .map(({ host, step, error }) => [host, joinWithDots(step, error)])}
       />
       <details>
         <summary>Step by step</summary>

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { TestContext } from 'vitest'
 import { stringify } from 'yaml'
 import { ChannelServer } from '../../../src/lab/servers/channels/channel-server.ts'
-import { WebhookManners } from '../../../src/lab/servers/channels/webhook.ts'
+import { WebhookEmulator } from '../../../src/lab/servers/channels/webhook.ts'
 import { claimNetwork } from '../../../src/lab/testing/network.ts'
 import { type Answer, type DaemonOptions, DaemonProcess } from './daemon-process.ts'
 import { PATIENCE_MS, until } from './until.ts'
@@ -38,11 +38,11 @@ export class AlertSite {
   readonly configurationFile: string
   readonly address: string
   readonly sink: ChannelServer
-  readonly manners: WebhookManners
+  readonly manners: WebhookEmulator
   readonly #daemons: DaemonProcess[] = []
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 64 })
 
-  private constructor(directory: string, network: string, sink: ChannelServer, manners: WebhookManners) {
+  private constructor(directory: string, network: string, sink: ChannelServer, manners: WebhookEmulator) {
     this.directory = directory
     this.stateDirectory = join(directory, 'state')
     this.configurationFile = join(directory, 'proxmox-watchdog.yaml')
@@ -52,7 +52,7 @@ export class AlertSite {
   }
 
   static async open(more: object = {}): Promise<AlertSite> {
-    const manners = new WebhookManners()
+    const manners = new WebhookEmulator()
     const sink = await ChannelServer.open(manners)
     const site = new AlertSite(mkdtempSync(join(tmpdir(), 'watchdog-alerts-')), await claimNetwork(), sink, manners)
     mkdirSync(site.stateDirectory)

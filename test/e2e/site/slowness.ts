@@ -1,4 +1,4 @@
-import { slowness as slowerThan } from '../../../src/app/lab/pace.ts'
+import { measureSlowdown as slowerThan } from '../../../src/app/lab/pace.ts'
 
 /** The longest time that an empty Node process takes on a fast machine while all tests are running. */
 const USUAL_MS = 200

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { checkAlertmanager } from '../../../src/alertmanager/check.ts'
 import { receiverText } from '../../../src/alertmanager/receiver-text.ts'
-import { resolve } from '../../../src/alertmanager/routes.ts'
+import { matchRoutes } from '../../../src/alertmanager/routes.ts'
 import { readAlertmanager } from '../../../src/cli/read-alertmanager.ts'
 import { missingPeers, peer } from '../../peers/find-peer.ts'
 import { generateConfiguration } from './generate.ts'
@@ -83,7 +83,7 @@ describe.skipIf(reason)('amtool agrees', () => {
       const pairs = Object.entries(labels).map(([key, value]) => `${key}=${JSON.stringify(value)}`)
       const tested = amtool('config', 'routes', 'test', `--config.file=${file}`, ...pairs)
       expect([tested.stderr.replace(/^Warning: .*\n/, ''), tested.status]).toEqual(['', 0])
-      const ours = resolve(model.route, labels).map(({ receiver }) => receiver)
+      const ours = matchRoutes(model.route, labels).map(({ receiver }) => receiver)
       expect([labels, ours.join(',')]).toEqual([labels, tested.stdout.trim()])
     }
   })

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { audit, worst } from '../../../src/core/audit/audit.ts'
 import { AUDIT_CODES } from '../../../src/core/audit/codes.ts'
-import type { Finding } from '../../../src/core/audit/types.ts'
+import type { AuditFinding } from '../../../src/core/audit/types.ts'
 import { inputOf, type Situation } from './situation.ts'
 
 const FOLDER = new URL('.', import.meta.url)
@@ -11,7 +11,7 @@ const names = readdirSync(FOLDER)
   .map((file) => file.slice(0, -'.json'.length))
 const read = (name: string): Situation => JSON.parse(readFileSync(new URL(`${name}.json`, FOLDER), 'utf8'))
 
-const shown = ({ severity, code, cluster, node, sentence, remedy }: Finding) =>
+const shown = ({ severity, code, cluster, node, sentence, remedy }: AuditFinding) =>
   `${severity} ${code}${node === undefined ? '' : ` ${cluster}/${node}`}\n  ${sentence}\n  ${remedy}\n`
 
 describe('audit', () => {

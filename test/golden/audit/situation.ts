@@ -1,9 +1,9 @@
 import { muxJournal } from '../../../src/core/audit/mux-journal.ts'
-import type { AuditedEndpoint, AuditedGuest, AuditInput, OwnPath } from '../../../src/core/audit/types.ts'
+import type { AlertingPath, AuditedEndpoint, AuditedGuest, AuditInput } from '../../../src/core/audit/types.ts'
 import { judgeCluster } from '../../../src/core/cluster/model.ts'
 import { config, guest, type LabSpec, lab, lrm, NOW } from '../../../src/core/cluster/testing/lab.ts'
 import type { HaStatus } from '../../../src/core/cluster/types.ts'
-import type { InsideFacts } from '../../../src/core/node-watchdog/inside.ts'
+import type { NodeWatchdogFacts } from '../../../src/core/node-watchdog/inside.ts'
 import { inside } from '../../../src/core/node-watchdog/testing/sights.ts'
 import type { DisarmRow } from '../../../src/core/state/features/disarm.ts'
 
@@ -20,7 +20,7 @@ export type Situation = {
   /** The guests that have an address. */
   readonly guests?: Readonly<Record<string, { readonly node: string; readonly address: string }>>
   /** The differences from a fresh node, or null if the node was not inspected over SSH. */
-  readonly inside?: Readonly<Record<string, Partial<InsideFacts> | null>>
+  readonly inside?: Readonly<Record<string, Partial<NodeWatchdogFacts> | null>>
   /** The journal lines, or null if the journal cannot be read. */
   readonly journals?: Readonly<Record<string, readonly string[] | null>>
   readonly endpoints?: readonly AuditedEndpoint[]
@@ -30,7 +30,7 @@ export type Situation = {
   readonly upsStages?: AuditInput['clusters'][number]['upsStages']
   /** The keys are the VMIDs of entries in `guests`. */
   readonly guestWatchdogs?: Readonly<Record<string, Omit<AuditedGuest, 'guest'>>>
-  readonly path?: Partial<OwnPath>
+  readonly path?: Partial<AlertingPath>
 }
 
 const START = (node: string) =>

@@ -1,23 +1,23 @@
 import type { Evidence } from '../../../src/core/state/features/evidence.ts'
 import type { HostNow, State } from '../../../src/core/state/types.ts'
 import { ago, HOUR, MINUTE, NOON, SECOND } from '../../faces/clock.ts'
-import { calm, cycling, hostNow, POLICY, stripNow } from '../../faces/situation.ts'
+import { healthySiteState, hostNow, POLICY, powerCyclingState, stripNow } from '../../faces/situation.ts'
 
 type Round = NonNullable<State['roundNow']['now']>
 
-function round(over: Partial<Round>, state = calm()): State {
+function round(over: Partial<Round>, state = healthySiteState()): State {
   return { ...state, roundNow: { now: { ...(state.roundNow.now as Round), ...over } } }
 }
 
 /** Returns a state in which pve2 has missed three rounds and everything else is healthy. */
 function dead(over: Partial<State> = {}, host: Partial<HostNow> = {}): State {
-  const state = calm()
+  const state = healthySiteState()
   const pve2 = { ...hostNow('pve2', 'down', 3), ...host }
   return { ...state, hostsNow: { ...state.hostsNow, pve2 }, ...over }
 }
 
 function unresponsive(names: readonly string[]): State {
-  const state = calm()
+  const state = healthySiteState()
   const hostsNow = { ...state.hostsNow }
   for (const name of names) hostsNow[name] = hostNow(name, 'down', 3)
   return { ...state, hostsNow }
@@ -50,7 +50,7 @@ const broken = (evidence: Evidence): Evidence => ({
 })
 
 function wedged(): State {
-  const state = calm()
+  const state = healthySiteState()
   const seen = hostNow('pve2', 'wedged')
   const https = seen.latest['https:8006'] as Evidence
   const latest = { ...seen.latest, 'https:8006': { ...https, proves: 'kernel' as const, detail: 'connection refused' } }
@@ -71,10 +71,10 @@ const outage = { id: 'outage-1', startedAt: ago(3 * HOUR), verdict: 'down' as co
  * The test situations by name. The JSON files in this folder are generated from them, and are read as by `plan FILE`.
  */
 export const SITUATIONS: Record<string, State> = {
-  'all-well': calm(),
+  'all-well': healthySiteState(),
   'dead-host': dead(),
   'dead-host-dry-run': dead({ policy: { ...POLICY, mode: 'dry-run' } }),
-  'dead-host-in-hold': cycling(),
+  'dead-host-in-hold': powerCyclingState(),
   'self-isolated': round(
     { referencesAnswer: false, isolatedSince: ago(MINUTE) },
     unresponsive(['pve1', 'pve2', 'pve3', 'pve4', 'nas']),

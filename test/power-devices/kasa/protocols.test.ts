@@ -165,7 +165,7 @@ describe('logins', () => {
     const credentials = { ...LAB_CREDENTIALS, username: 'Lab@EXAMPLE.com' }
     const { strip, device } = await kasaBench({ kasaModel: 'HS300', credentials })
     expect(await device.identify(never)).toMatchObject({ ok: true })
-    expect(strip.contacts()).toHaveLength(3)
+    expect(strip.exchangeTimes()).toHaveLength(3)
     strip.set({ tpapUsesName: true })
     await strip.setTransport('tpap')
     expect(await device.identify(never)).toMatchObject({ value: { transport: 'tpap' } })

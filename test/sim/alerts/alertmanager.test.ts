@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import type { Incoming } from '../../../src/core/alert-catalog/types.ts'
+import type { InboxItem } from '../../../src/core/alert-catalog/types.ts'
 import { AlertBench, BenchClock, type BenchOptions } from '../../../src/engine/testing/alert-bench.ts'
 import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../../../src/engine/testing/alert-samples.ts'
 import { MemoryAlertStore } from '../../../src/engine/testing/alert-store.ts'
-import type { HttpAnswer, HttpCall, HttpFailure } from '../../../src/http-client/call.ts'
-import { AlertmanagerManners } from '../../../src/lab/servers/channels/alertmanager.ts'
+import type { HttpCall, HttpFailure, HttpResponse } from '../../../src/http-client/call.ts'
+import { AlertmanagerEmulator } from '../../../src/lab/servers/channels/alertmanager.ts'
 import { AlertmanagerNotifier } from '../../../src/notify/alertmanager/notifier.ts'
 
 const DAY = 24 * HOUR
@@ -12,7 +12,7 @@ const AWAY: HttpFailure = { ok: false, code: 'unreachable', sentence: 'the conne
 
 /** An Alertmanager in virtual time with an adjustable clock error. It records the notifications that it sends. */
 class Server {
-  readonly manners: AlertmanagerManners
+  readonly manners: AlertmanagerEmulator
   isAway = false
   hangs = false
   clockErrorMs = 0
@@ -21,10 +21,16 @@ class Server {
 
   constructor(clock: BenchClock) {
     this.#clock = clock
-    this.manners = new AlertmanagerManners(() => clock.now().wallMs + this.clockErrorMs)
+    this.manners = new AlertmanagerEmulator(() => clock.now().wallMs + this.clockErrorMs)
   }
 
-  async answer({ url, method = 'GET', headers = {}, body = '', signal }: HttpCall): Promise<HttpAnswer | HttpFailure> {
+  async answer({
+    url,
+    method = 'GET',
+    headers = {},
+    body = '',
+    signal,
+  }: HttpCall): Promise<HttpResponse | HttpFailure> {
     this.calls += 1
     if (this.isAway) return AWAY
     if (this.hangs) {
@@ -80,7 +86,7 @@ class Site {
     return this
   }
 
-  async take(...incoming: Incoming[]): Promise<void> {
+  async take(...incoming: InboxItem[]): Promise<void> {
     await this.bench?.take(...incoming)
   }
 
@@ -97,11 +103,11 @@ class Site {
     return this.servers.map(({ received }) => received)
   }
 
-  fires(name = 'HostDown', more: Parameters<typeof alertUpdate>[1] = {}): Incoming {
+  fires(name = 'HostDown', more: Parameters<typeof alertUpdate>[1] = {}): InboxItem {
     return alertUpdate(name, { startsMs: this.clock.now().wallMs, ...more })
   }
 
-  ends(name = 'HostDown', more: Parameters<typeof alertUpdate>[1] = {}): Incoming {
+  ends(name = 'HostDown', more: Parameters<typeof alertUpdate>[1] = {}): InboxItem {
     const { wallMs } = this.clock.now()
     return alertUpdate(name, { status: 'resolved', startsMs: wallMs, endsMs: wallMs, ...more })
   }

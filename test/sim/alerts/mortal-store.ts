@@ -1,5 +1,11 @@
-import type { Incoming } from '../../../src/core/alert-catalog/types.ts'
-import type { AlertRows, AlertStore, DeliveryQuery, IncidentQuery, Transacted } from '../../../src/ports/alert-store.ts'
+import type { InboxItem } from '../../../src/core/alert-catalog/types.ts'
+import type {
+  AlertRows,
+  AlertStore,
+  DeliveryQuery,
+  IncidentQuery,
+  TransactionResult,
+} from '../../../src/ports/alert-store.ts'
 import type { CommitOutcome } from '../../../src/ports/journal.ts'
 import type { Life } from './life.ts'
 
@@ -21,7 +27,7 @@ export class MortalStore implements AlertStore {
     this.#onWork = onWork
   }
 
-  async accept(incoming: readonly Incoming[], receivedMs: number): Promise<CommitOutcome> {
+  async accept(incoming: readonly InboxItem[], receivedMs: number): Promise<CommitOutcome> {
     this.#onWork()
     if (!this.#life.alive) return ENDED
     if (this.#isFull()) return FULL
@@ -31,7 +37,7 @@ export class MortalStore implements AlertStore {
     return this.#life.endsAt('after-commit') || !this.#life.alive ? ENDED : outcome
   }
 
-  transact<T>(work: (rows: AlertRows) => T): Transacted<T> {
+  transact<T>(work: (rows: AlertRows) => T): TransactionResult<T> {
     this.#onWork()
     if (!this.#life.alive || this.#life.endsAt('before-commit')) return ENDED
     if (this.#isFull()) return FULL

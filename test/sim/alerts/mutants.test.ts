@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { Incoming } from '../../../src/core/alert-catalog/types.ts'
+import type { InboxItem } from '../../../src/core/alert-catalog/types.ts'
 import { MemoryAlertStore } from '../../../src/engine/testing/alert-store.ts'
 import type { AlertRows, AlertStore } from '../../../src/ports/alert-store.ts'
 import { arbitraryMonth } from './arbitrary-month.ts'
@@ -33,7 +33,7 @@ const MUTANTS: Record<string, Flaw> = {
   'an alert is acknowledged before it is written': (store) => {
     const accept = store.accept.bind(store)
     let count = 0
-    store.accept = async (incoming: readonly Incoming[], receivedMs: number) => {
+    store.accept = async (incoming: readonly InboxItem[], receivedMs: number) => {
       count += 1
       return count % 5 === 0 ? { ok: true } : accept(incoming, receivedMs)
     }

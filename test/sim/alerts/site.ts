@@ -1,4 +1,4 @@
-import type { Incoming } from '../../../src/core/alert-catalog/types.ts'
+import type { InboxItem } from '../../../src/core/alert-catalog/types.ts'
 import type { AlertPolicy } from '../../../src/core/alerts/policy.ts'
 import { AlertPath } from '../../../src/engine/alerting/alert-path.ts'
 import { alertPolicy, channelPolicy, receiverPolicy } from '../../../src/engine/testing/alert-samples.ts'
@@ -101,7 +101,7 @@ export class Site {
   }
 
   /** Accepts alerts as a hook would, and reports whether they were stored. */
-  async accept(incoming: readonly Incoming[]): Promise<boolean> {
+  async accept(incoming: readonly InboxItem[]): Promise<boolean> {
     const { life, path } = this
     if (path === undefined || life?.alive !== true) return false
     const outcome = await path.accept(incoming)

@@ -2,7 +2,7 @@ import {
   ALERT_SEVERITIES,
   type AlertSeverity,
   type AlertUpdate,
-  type Incoming,
+  type InboxItem,
 } from '../../../src/core/alert-catalog/types.ts'
 import { fingerprintOf } from '../../../src/core/alerts/fingerprint.ts'
 import type { Happening } from './month.ts'
@@ -26,7 +26,7 @@ export class Sources {
   readonly #site: Site
   readonly #firing = new Set<string>()
   /** The pending updates of each source, in order. */
-  readonly #queues = new Map<string, { readonly update: Incoming; readonly run: Run | undefined }[]>()
+  readonly #queues = new Map<string, { readonly update: InboxItem; readonly run: Run | undefined }[]>()
   #serial = 0
 
   constructor(site: Site) {
@@ -117,14 +117,14 @@ export class Sources {
     this.#put(key, update, run)
   }
 
-  #put(key: string, update: Incoming, run: Run | undefined): void {
+  #put(key: string, update: InboxItem, run: Run | undefined): void {
     const queue = this.#queues.get(key) ?? []
     this.#queues.set(key, queue)
     queue.push({ update, run })
     if (queue.length === 1) void this.#deliver(queue)
   }
 
-  async #deliver(queue: { readonly update: Incoming; readonly run: Run | undefined }[]): Promise<void> {
+  async #deliver(queue: { readonly update: InboxItem; readonly run: Run | undefined }[]): Promise<void> {
     const [next] = queue
     if (next === undefined) return
     if (!(await this.#site.accept([next.update]))) {

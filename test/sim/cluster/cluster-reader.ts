@@ -1,10 +1,10 @@
 import type { StopSigns } from '../../../src/core/cluster/clean-stops.ts'
-import { readAgain } from '../../../src/core/cluster/since.ts'
+import { withChangeTimes } from '../../../src/core/cluster/since.ts'
 import type { NodeView } from '../../../src/core/cluster/types.ts'
 import type { Policy } from '../../../src/core/state/policy.ts'
 import type { Feeds, PeersView } from '../../../src/core/state/types.ts'
 import type { At } from '../../../src/core/time.ts'
-import { findCluster, findHost, look, type World } from '../../../src/lab/world/index.ts'
+import { findCluster, findHost, simulateProbe, type World } from '../../../src/lab/world/index.ts'
 import type { ClusterCore } from '../core.ts'
 import type { Setup } from '../setup.ts'
 import { lieOf, type PeerLie } from './peer-lie.ts'
@@ -50,7 +50,7 @@ export class ClusterReader {
     if (cluster === undefined) return undefined
     for (const node of cluster.nodes) {
       const host = findHost(this.#world, node.name)
-      if (host === undefined || look(this.#world, host, 'http').proves !== 'userland') {
+      if (host === undefined || simulateProbe(this.#world, host, 'http').proves !== 'userland') {
         this.#fail(node.name, at)
         continue
       }
@@ -80,8 +80,8 @@ export class ClusterReader {
 function remembered(before: NodeView | undefined, view: NodeView): NodeView {
   return {
     ...view,
-    ...(view.status === undefined ? {} : { status: readAgain('status', before?.status, view.status) }),
-    ...(view.qdevice === undefined ? {} : { qdevice: readAgain('qdevice', before?.qdevice, view.qdevice) }),
+    ...(view.status === undefined ? {} : { status: withChangeTimes('status', before?.status, view.status) }),
+    ...(view.qdevice === undefined ? {} : { qdevice: withChangeTimes('qdevice', before?.qdevice, view.qdevice) }),
   }
 }
 

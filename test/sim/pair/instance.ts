@@ -5,13 +5,13 @@ import { EMPTY_SNAPSHOT, initialState } from '../../../src/core/state/initial.ts
 import type { Event, Order, State } from '../../../src/core/state/types.ts'
 import type { PairSettings, Position } from '../../../src/engine/pair/parts.ts'
 import { FakeBreadcrumbs } from '../../../src/engine/testing/fakes.ts'
-import { findHost, type Host, look, readOutlet } from '../../../src/lab/world/index.ts'
+import { findHost, type Host, readOutlet, simulateProbe } from '../../../src/lab/world/index.ts'
 import type { Journal } from '../../../src/ports/journal.ts'
 import type { SharedResult, SharedStore } from '../../../src/ports/pair.ts'
-import type { Outcome, OutletReading, PowerDevice } from '../../../src/ports/power-device.ts'
-import type { Probing } from '../../../src/ports/probe.ts'
+import type { DeviceOutcome, OutletReading, PowerDevice } from '../../../src/ports/power-device.ts'
+import type { HostProber } from '../../../src/ports/probe.ts'
 import type { OrderAnswer } from '../../../src/ports/updates.ts'
-import { troubleWith } from '../../../src/store/rows.ts'
+import { rowValidationError } from '../../../src/store/rows.ts'
 import type { Machine } from './machine.ts'
 import type { Engine, Pair } from './program.ts'
 import type { Site } from './site.ts'
@@ -80,7 +80,7 @@ export class Instance {
       store: this.#etcd(clock),
       state: () => engine.state,
       feed: (input) => engine.feed(input),
-      troubleWith,
+      troubleWith: rowValidationError,
       sideRows: { owns: () => false, read: () => undefined, replace: () => {} },
       position: { load: () => this.position, save: (position) => (this.position = position) },
       about: () => this.about,
@@ -175,12 +175,12 @@ export class Instance {
     }
   }
 
-  #probing(clock: Process): Probing {
+  #probing(clock: Process): HostProber {
     const { world } = this.#site
     const all = [...world.hosts.map(({ name }) => name), 'reference:gateway']
     const answers = (name: string) =>
       !this.cutFrom.has(name) &&
-      (name.includes(':') || look(world, findHost(world, name) as Host, 'icmp').says === 'life')
+      (name.includes(':') || simulateProbe(world, findHost(world, name) as Host, 'icmp').says === 'life')
     return {
       ask: (round, _deadlineMs, _signal, hosts = all) => {
         const at = clock.now()
@@ -211,7 +211,7 @@ export class Instance {
       return { outlet, state: on ? 'on' : 'off', watts }
     }
     const all = () => ['0', '1', '2'].map(read)
-    const call = <T>(value: () => T, op?: 'off' | 'on' | 'arm', outlet = ''): Promise<Outcome<T>> => {
+    const call = <T>(value: () => T, op?: 'off' | 'on' | 'arm', outlet = ''): Promise<DeviceOutcome<T>> => {
       const error = { code: 'unreachable', sentence: 'No route.', mayHaveLanded: false } as const
       if (this.cutFrom.has('strip')) return clock.arrive(TIMEOUT_MS, () => ({ ok: false, error }))
       if (op !== undefined) site.sent(this, op, outlet)

@@ -54,7 +54,7 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the successor forgets that an OFF may still leave',
-    edits: edit('pair/decide.ts', 'extendLanding(after)', 'void 0'),
+    edits: edit('pair/decide.ts', 'extendOffUncertainty(after)', 'void 0'),
     first: 'an OFF that lands after',
   },
   {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
-import { OFF_LEAVES_WITHIN_MS } from '../../../src/core/state/features/power.ts'
+import { OFF_SEND_DEADLINE_MS } from '../../../src/core/state/features/power.ts'
 import type { HostPolicy, Policy } from '../../../src/core/state/policy.ts'
 import { POLICY } from '../../../src/engine/testing/fakes.ts'
-import { act, advanceTo, createWorld, type Outlet, relay } from '../../../src/lab/world/index.ts'
+import { act, advanceTo, createWorld, type Outlet, sendRelayCommand } from '../../../src/lab/world/index.ts'
 import { EtcdModel, LEASE_MS } from './etcd-model.ts'
 import { Instance } from './instance.ts'
 import { Machine, Timeline } from './machine.ts'
@@ -115,12 +115,12 @@ export class Site {
 
   sent({ name }: Instance, op: string, outlet: string): void {
     const atMs = this.time.nowMs
-    const led = this.etcd.leader === name || atMs - (this.#ledMs.get(name) ?? -HOUR_MS) < OFF_LEAVES_WITHIN_MS
+    const led = this.etcd.leader === name || atMs - (this.#ledMs.get(name) ?? -HOUR_MS) < OFF_SEND_DEADLINE_MS
     this.commands.push({ by: name, op, outlet, atMs, led })
     this.note(`${name} sends ${op} ${outlet}`)
     advanceTo(this.world, atMs)
     const delivery = op === 'off' && this.offLandsMs > 0 ? { landsAtMs: atMs + this.offLandsMs } : {}
-    if (op === 'on' || op === 'off') relay(this.world, this.outlet(outlet), op === 'on', delivery)
+    if (op === 'on' || op === 'off') sendRelayCommand(this.world, this.outlet(outlet), op === 'on', delivery)
   }
 
   senders(op: string): string[] {

@@ -71,8 +71,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'the battery budget is ignored',
     edits: edit(
       'ups/timing/due.ts',
-      'dueByItself(stage, battery) ?? dueByBudget(question, index, battery)',
-      'dueByItself(stage, battery)',
+      'dueByTrigger(stage, battery) ?? dueByBudget(question, index, battery)',
+      'dueByTrigger(stage, battery)',
     ),
     first: 'a long power failure that drains the battery early',
   },
@@ -80,8 +80,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a node is shut down although mains returned before it was told to',
     edits: edit(
       'ups/hosts/shut-down.ts',
-      'return edit.outage.stages[host.stage]?.committedAt !== undefined || isCarried(edit, host)',
-      'return true || isCarried(edit, host)',
+      'return edit.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(edit, host)',
+      'return true || isShutdownWarranted(edit, host)',
     ),
     first: 'a short power failure that ends before',
   },
@@ -89,8 +89,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a stage that was committed is not finished',
     edits: edit(
       'ups/hosts/shut-down.ts',
-      'return edit.outage.stages[host.stage]?.committedAt !== undefined || isCarried(edit, host)',
-      'return isCarried(edit, host)',
+      'return edit.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(edit, host)',
+      'return isShutdownWarranted(edit, host)',
     ),
     first: 'a short power failure that ends right after',
   },
@@ -110,7 +110,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'HA is never armed again',
-    edits: edit('ups/ha/quieting.ts', 'if (!isOursToArm(cluster) ||', 'if (isOursToArm(cluster) ||'),
+    edits: edit('ups/ha/quieting.ts', 'if (!mustRearmHa(cluster) ||', 'if (mustRearmHa(cluster) ||'),
     first: 'HA on two nodes releases',
   },
   {
@@ -137,8 +137,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'ignored services are taken for released watchdogs',
     edits: edit(
       'ups/answers.ts',
-      "haWay === 'ignore' ? noteFollowed(edit, cluster) : noteQuiet(edit, cluster)",
-      'haWay === undefined ? noteFollowed(edit, cluster) : noteQuiet(edit, cluster)',
+      "haWay === 'ignore' ? recordServicesIgnored(edit, cluster) : recordHaReleased(edit, cluster)",
+      'haWay === undefined ? recordServicesIgnored(edit, cluster) : recordHaReleased(edit, cluster)',
     ),
     first: 'HA that can only ignore',
   },
@@ -179,7 +179,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'SSH is never used for the shutdown',
     edits: edit(
       'ups/hosts/shut-down.ts',
-      "ways[Math.floor(ask.attempts / TRIES_BY_WAY) % ways.length] ?? 'api'",
+      "ways[Math.floor(ask.attempts / TRIES_PER_METHOD) % ways.length] ?? 'api'",
       "'api'",
     ),
     first: 'in a power failure, SSH is used',
@@ -254,7 +254,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
       // A host that seemed dead when the cycle was planned is probed again, no matter who requested the cycle.
       ...edit('power/arbiter.ts', ' || seemsDead(draft, request.target))', ')'),
       ...edit('guards/life.ts', "purposes: ['recovery', 'ups']", "purposes: ['recovery']"),
-      ...edit('guards/power.ts', "purposes: ['ups'], check: mayBoot", 'purposes: [], check: mayBoot'),
+      ...edit('guards/power.ts', "purposes: ['ups'], check: alreadyBooting", 'purposes: [], check: alreadyBooting'),
     ],
     first: 'in a power failure, a host that',
   },
@@ -289,7 +289,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a full UPS is loaded further',
-    edits: edit('ups/hosts/switching-on.ts', '> FULL_PERCENT ? LOOK_AGAIN_MS : 0', '> FULL_PERCENT ? 0 : 0'),
+    edits: edit('ups/hosts/switching-on.ts', '> FULL_PERCENT ? RECHECK_MS : 0', '> FULL_PERCENT ? 0 : 0'),
     first: 'the restart after a power failure boots',
   },
   {
@@ -302,7 +302,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a node that never starts holds up HA',
-    edits: edit('ups/returning.ts', 'missing.some((host) => !isOutOfPatience(edit, host))', 'missing.length > 0'),
+    edits: edit('ups/returning.ts', 'missing.some((host) => !hasStartTimedOut(edit, host))', 'missing.length > 0'),
     first: 'the restart after a power failure waits for',
   },
   {
@@ -310,8 +310,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     edits: [
       ...edit(
         'ups/hosts/bring-back.ts',
-        'return mayStart(edit, host.fed) ? untilCarriedMs',
-        'return true ? untilCarriedMs',
+        'return mayStart(edit, host.fed) ? untilUpsCanStartMs',
+        'return true ? untilUpsCanStartMs',
       ),
       ...edit('actions/holds.ts', 'battery: [hostOnBattery]', 'battery: []'),
     ],

@@ -7,7 +7,7 @@ import type { PowerSite, UpsReading } from '../../../src/core/state/features/ups
 import { EMPTY_SNAPSHOT } from '../../../src/core/state/initial.ts'
 import type { HostPolicy, Policy } from '../../../src/core/state/policy.ts'
 import type { Effect, Event, Input, PeersView, Snapshot, State } from '../../../src/core/state/types.ts'
-import type { FedHost, UpsPolicy } from '../../../src/core/state/ups-policy.ts'
+import type { UpsHostPolicy, UpsPolicy } from '../../../src/core/state/ups-policy.ts'
 import { type At, later } from '../../../src/core/time.ts'
 import { POLICY } from '../../faces/situation.ts'
 import { UPS } from '../../faces/ups-situation.ts'
@@ -22,7 +22,7 @@ export const MINUTE = 60 * SECOND
 export type NightOptions = {
   readonly world: WorldSpec
   readonly ups?: Partial<UpsPolicy>
-  readonly fed?: Partial<Record<string, Partial<FedHost>>>
+  readonly fed?: Partial<Record<string, Partial<UpsHostPolicy>>>
   readonly runsHere?: string
   readonly mode?: 'act' | 'dry-run'
   /** With 0, the meter cannot distinguish a host in standby from a running one. */

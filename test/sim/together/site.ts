@@ -2,7 +2,7 @@ import type { RunningDaemon } from '../../../src/app/daemon.ts'
 import type { Event } from '../../../src/core/state/types.ts'
 import type { Lab } from '../../../src/lab/servers/lab.ts'
 import { PveApi } from '../../../src/lab/servers/pve/pve-api.ts'
-import { Wall } from '../../../src/lab/servers/pve/wall.ts'
+import { NodeWallClock } from '../../../src/lab/servers/pve/wall.ts'
 import { SimulatedNodes } from '../../../src/lab/servers/simulated-nodes.ts'
 import type { Cluster, Strip, Ups } from '../../../src/lab/world/index.ts'
 import { type Action, act, advanceTo, createWorld, type World } from '../../../src/lab/world/index.ts'
@@ -57,7 +57,7 @@ export class Site {
     }
     this.nodes = new SimulatedNodes(lab as unknown as Lab)
     this.watchdog = new Watchdog(this, seededRandom(seed))
-    const wall = new Wall(this.watchdog.machine.now().wallMs, 0, 1)
+    const wall = new NodeWallClock(this.watchdog.machine.now().wallMs, 0, 1)
     this.api = new PveApi({ ...lab, wall }, { delays: { refusedLoginMs: 0, unreachableMs: 0, lockMs: 0 } })
   }
 

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { type Assembly, assemble } from '../../../src/app/assemble.ts'
 import { loadConfiguration } from '../../../src/app/configuration/load.ts'
 import { RunningDaemon } from '../../../src/app/daemon.ts'
-import { UnitPoll } from '../../../src/nut/unit-poll.ts'
+import { UpsPoller } from '../../../src/nut/unit-poll.ts'
 import { icmp } from '../../../src/probes/icmp.ts'
 import { Endpoint } from '../../../src/proxmox/api/endpoint.ts'
 import { breadcrumbsIn } from '../../../src/store/breadcrumbs.ts'
@@ -41,7 +41,7 @@ export class Watchdog {
     this.replace(Endpoint.prototype, 'callText', function (this: Endpoint, request, options) {
       return wiresOf(this).call(this.name, request, options)
     })
-    this.replace(UnitPoll.prototype, 'look', function (this: object) {
+    this.replace(UpsPoller.prototype, 'look', function (this: object) {
       return wiresOf(this).readUps()
     })
     this.replace(icmp, 'create', async () => this.#wires.icmp())

@@ -3,15 +3,22 @@ import { gunzipSync } from 'node:zlib'
 import type { ApiFailure } from '../../../src/core/cluster/types.ts'
 import { LAB_API_TOKEN } from '../../../src/lab/servers/pve/options.ts'
 import { variablesOf } from '../../../src/lab/servers/upsd/variables.ts'
-import { look, lookAtGateway, type Outlet, readOutlet, relay, stripReachable } from '../../../src/lab/world/index.ts'
+import {
+  type Outlet,
+  readOutlet,
+  sendRelayCommand,
+  simulateGatewayProbe,
+  simulateProbe,
+  stripReachable,
+} from '../../../src/lab/world/index.ts'
 import { readingOf } from '../../../src/nut/reading.ts'
-import type { UnitPoll } from '../../../src/nut/unit-poll.ts'
-import type { Outcome, OutletReading, PowerDevice } from '../../../src/ports/power-device.ts'
+import type { UpsPoller } from '../../../src/nut/unit-poll.ts'
+import type { DeviceOutcome, OutletReading, PowerDevice } from '../../../src/ports/power-device.ts'
 import type { Probe } from '../../../src/ports/probe.ts'
 import type { NodeAccess } from '../../../src/ports/write-access.ts'
 import type { CallOptions, Endpoint } from '../../../src/proxmox/api/endpoint.ts'
 import { refusalOf } from '../../../src/proxmox/api/refusals.ts'
-import { type ApiRequest, spoken, written } from '../../../src/proxmox/api/request.ts'
+import { type ApiRequest, encodeRequest, formatApiRequest } from '../../../src/proxmox/api/request.ts'
 import type { Machine } from '../pair/machine.ts'
 import { addressOf, GATEWAY } from './layout.ts'
 import type { Site } from './site.ts'
@@ -44,7 +51,7 @@ export class Wires {
     const isWrite = request.method !== 'GET' && !request.path.endsWith('/agent/ping')
     const serve = () => (host?.state === 'up' ? this.#serve(host.name, request) : undefined)
     const { node: _, vmid: __, ...params } = request.params ?? {}
-    const what = [spoken(request), ...Object.entries(params).map((pair) => pair.join('='))].join(' ')
+    const what = [formatApiRequest(request), ...Object.entries(params).map((pair) => pair.join('='))].join(' ')
     const reply = await (isWrite && host?.state === 'up' ? this.#change(what, serve) : this.#read(serve))
     if (reply === undefined) {
       await clock.sleep(TIMEOUT_MS, signal)
@@ -61,7 +68,7 @@ export class Wires {
   }
 
   /** Stands in for `UnitPoll.look`. */
-  readUps(): ReturnType<UnitPoll['look']> {
+  readUps(): ReturnType<UpsPoller['look']> {
     const { world, ups } = this.#site
     return this.#read(() => {
       const variables = variablesOf(world, ups)
@@ -118,14 +125,14 @@ export class Wires {
       return { outlet, state: on ? 'on' : 'off', watts }
     }
     const all = () => strip.outlets.map(({ index }) => read(`${index}`))
-    const reach = <T>(work: () => T): Outcome<T> =>
+    const reach = <T>(work: () => T): DeviceOutcome<T> =>
       stripReachable(world, strip)
         ? { ok: true, value: work() }
         : { ok: false, error: { code: 'unreachable', sentence: 'No route.', mayHaveLanded: false } }
     const turn = (outlet: string, on: boolean) =>
       this.#change(`outlet ${outletOf(outlet).hosts[0]?.name} ${on ? 'on' : 'off'}`, () =>
         reach(() => {
-          relay(world, outletOf(outlet), on)
+          sendRelayCommand(world, outletOf(outlet), on)
           return read(outlet)
         }),
       )
@@ -160,7 +167,7 @@ export class Wires {
   }
 
   async #serve(host: string, request: ApiRequest): Promise<Reply> {
-    const { target, body } = written(request)
+    const { target, body } = encodeRequest(request)
     const incoming = {
       url: target,
       method: request.method,
@@ -193,12 +200,12 @@ export class Wires {
 
   #answersPing(address: string): boolean {
     const { world, cluster } = this.#site
-    if (address === GATEWAY) return lookAtGateway(world).says === 'life'
+    if (address === GATEWAY) return simulateGatewayProbe(world).says === 'life'
     const guest = cluster.guests.find(({ addresses }) => addresses.includes(address))
     const host = world.hosts.find(({ name }) =>
       guest === undefined ? addressOf(name) === address : name === guest.node,
     )
     const lives = guest === undefined || (guest.running && guest.system?.frozen === undefined)
-    return lives && host !== undefined && look(world, host, 'icmp').says === 'life'
+    return lives && host !== undefined && simulateProbe(world, host, 'icmp').says === 'life'
   }
 }

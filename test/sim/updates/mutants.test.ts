@@ -7,12 +7,12 @@ import { UpdateNight } from './update-night.ts'
 const MUTANTS: readonly (Mutant & { readonly first: string })[] = [
   {
     name: 'the cluster is checked only before a host is begun',
-    edits: edit('updates/step.ts', 'clusterObjections(edit.draft.state, scene, edit.draft.now)', '[]'),
+    edits: edit('updates/step.ts', 'clusterObjections(edit.draft.state, context, edit.draft.now)', '[]'),
     first: 'a backup that begins late',
   },
   {
     name: 'guests are not counted again before the reboot',
-    edits: edit('updates/steps/reboot.ts', '!isDrained(edit, scene)', 'false'),
+    edits: edit('updates/steps/reboot.ts', '!isDrained(edit, context)', 'false'),
     first: 'a guest that arrives',
   },
   {

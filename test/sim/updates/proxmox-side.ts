@@ -3,20 +3,20 @@ import type { ClusterModel } from '../../../src/core/cluster/model-types.ts'
 import type { GuestConfig, NodeView } from '../../../src/core/cluster/types.ts'
 import { failure } from '../../../src/core/result.ts'
 import type { ActionResult, ClusterAction } from '../../../src/core/state/features/cluster-actions.ts'
-import type { HostSight, Mobility } from '../../../src/core/state/features/update-observation.ts'
+import type { HostObservation, MigrationConstraints } from '../../../src/core/state/features/update-observation.ts'
 import type { SiteSources } from '../../../src/core/updates/site.ts'
-import { Afterwards } from '../../../src/lab/servers/pve/call.ts'
+import { ResultWithEffect } from '../../../src/lab/servers/pve/call.ts'
 import { NO_PVE_FAULTS } from '../../../src/lab/servers/pve/faults.ts'
-import { ALL_PRIVILEGES, USUAL_DELAYS } from '../../../src/lab/servers/pve/options.ts'
-import { Refusal } from '../../../src/lab/servers/pve/refusal.ts'
+import { ALL_PRIVILEGES, DEFAULT_PVE_DELAYS } from '../../../src/lab/servers/pve/options.ts'
+import { PveHttpError } from '../../../src/lab/servers/pve/refusal.ts'
 import { type Route, routeOf } from '../../../src/lab/servers/pve/routes.ts'
-import { Wall } from '../../../src/lab/servers/pve/wall.ts'
+import { NodeWallClock } from '../../../src/lab/servers/pve/wall.ts'
 import { stepCluster } from '../../../src/lab/world/cluster/step.ts'
-import { answers } from '../../../src/lab/world/host-inside.ts'
+import { isNodeReachable } from '../../../src/lab/world/host-inside.ts'
 import type { Cluster, ClusterNode, Guest } from '../../../src/lab/world/index.ts'
 import { readCeph } from '../../../src/proxmox/reading/ceph.ts'
 import { readGuestConfig } from '../../../src/proxmox/reading/guest-config.ts'
-import { readConfinement, readMobility, readVolumes } from '../../../src/proxmox/reading/mobility.ts'
+import { readAllowedNodes, readMobility, readVolumes } from '../../../src/proxmox/reading/mobility.ts'
 import { readReplication } from '../../../src/proxmox/reading/replication.ts'
 import { readResources } from '../../../src/proxmox/reading/resources.ts'
 import { readStorage } from '../../../src/proxmox/reading/storage.ts'
@@ -29,9 +29,9 @@ export const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'It
 export const failed = (sentence: string): ActionResult => ({ outcome: 'failed', code: 'failed', sentence })
 
 const CALL = {
-  wall: new Wall(WALL_START, 0, 1),
+  wall: new NodeWallClock(WALL_START, 0, 1),
   caller: { user: 'watchdog@pve', tokenId: undefined, grants: { '/': ALL_PRIVILEGES } },
-  delays: USUAL_DELAYS,
+  delays: DEFAULT_PVE_DELAYS,
   faults: NO_PVE_FAULTS,
 }
 const routes = new Map<string, Route>()
@@ -65,7 +65,9 @@ export class ProxmoxSide {
     const at = this.#sim.now()
     const read = <T>(value: T | undefined) => (value === undefined ? undefined : { at, value })
     const views: Record<string, NodeView> = {}
-    for (const node of this.cluster.nodes.filter((each) => answers(each) && !this.unasked.includes(each.name))) {
+    for (const node of this.cluster.nodes.filter(
+      (each) => isNodeReachable(each) && !this.unasked.includes(each.name),
+    )) {
       const get = (path: string) => (node.quorate ? this.#call(node, 'GET', path) : undefined)
       const ceph = this.cluster.cephFlags && readCeph(get('/cluster/ceph/status'))
       const isListed = Object.values(views).some(({ resources }) => resources !== undefined)
@@ -82,19 +84,19 @@ export class ProxmoxSide {
 
   /** Other nodes forward the call, so a node needs no endpoint for it. */
   ownStorages(): SiteSources['ownStorages'] {
-    const nodes = this.cluster.nodes.filter((node) => answers(node) && !this.storageHangsOn.includes(node.name))
+    const nodes = this.cluster.nodes.filter((node) => isNodeReachable(node) && !this.storageHangsOn.includes(node.name))
     return Object.fromEntries(
       nodes.map((node) => [node.name, readStorage(this.#call(node, 'GET', `/nodes/${node.name}/storage`))]),
     )
   }
 
-  mobility({ id, type, vmid, node, snapshots }: Guest): HostSight['mobility'][string] {
+  mobility({ id, type, vmid, node, snapshots }: Guest): HostObservation['mobility'][string] {
     const get = (path: string) => this.#call(this.node(node), 'GET', path)
     try {
       const [config, precheck] = [get(`/nodes/${node}/${id}/config`), get(`/nodes/${node}/${id}/migrate`)]
-      const mobility = readMobility(config, precheck) as Mobility
+      const mobility = readMobility(config, precheck) as MigrationConstraints
       const volumes = readVolumes(type, [config], type === 'lxc' ? snapshots.map(() => config) : [], precheck)
-      const confinedTo = readConfinement(`${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`, get('/cluster/ha/rules'))
+      const confinedTo = readAllowedNodes(`${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`, get('/cluster/ha/rules'))
       return { ok: true, value: { ...mobility, volumes, confinedTo } }
     } catch (error) {
       return failure('rejected', messageOf(error))
@@ -104,12 +106,13 @@ export class ProxmoxSide {
   /** Calls `end` once the action's task, if it has one, is over. */
   act(action: ClusterAction, end: (result: ActionResult) => void): void {
     const { cluster } = this
-    const node = 'node' in action ? this.node(action.node) : cluster.nodes.find((each) => answers(each) && each.quorate)
+    const node =
+      'node' in action ? this.node(action.node) : cluster.nodes.find((each) => isNodeReachable(each) && each.quorate)
     const serial = cluster.taskCount + 1
     try {
       for (const request of requestsOf(action)) {
         const answer = this.#call(node, ...request)
-        if (answer instanceof Afterwards) answer.run()
+        if (answer instanceof ResultWithEffect) answer.run()
       }
     } catch (error) {
       return this.#sim.at(this.#sim.nowMs + SECOND, () => end(failed(messageOf(error))))
@@ -125,7 +128,7 @@ export class ProxmoxSide {
   }
 
   #call(node: ClusterNode | undefined, verb: string, path: string, given: Record<string, string> = {}): unknown {
-    if (node === undefined || !answers(node)) throw new Refusal(595, 'No route to host')
+    if (node === undefined || !isNodeReachable(node)) throw new PveHttpError(595, 'No route to host')
     const route = routes.get(verb + path) ?? (routeOf(verb, path) as Route)
     routes.set(verb + path, route)
     const { cluster } = this
@@ -135,7 +138,7 @@ export class ProxmoxSide {
 }
 
 function messageOf(error: unknown): string {
-  if (error instanceof Refusal) return error.message
+  if (error instanceof PveHttpError) return error.message
   throw error
 }
 

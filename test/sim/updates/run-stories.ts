@@ -138,10 +138,10 @@ export const runStories: Stories = {
   'an observation that is stale or predates a request is not used for decisions'(open) {
     const night = open().order('run', PVE1).reaches('pve1', 'rebooting')
     const { id: run, turn } = night.run
-    const sight = night.look([{ host: 'pve1', cluster: 'main', mobility: false }])
-    night.order('pause').order('resume').sim.deliver({ kind: 'update-sight', run, turn, sight })
+    const observation = night.look([{ host: 'pve1', cluster: 'main', mobility: false }])
+    night.order('pause').order('resume').sim.deliver({ kind: 'update-observation', run, turn, observation })
     night.order('pause').sim.runFor(3 * MINUTE)
-    night.order('resume').sim.deliver({ kind: 'update-sight', run, turn: night.run.turn, sight })
+    night.order('resume').sim.deliver({ kind: 'update-observation', run, turn: night.run.turn, observation })
     expect(night.actions).not.toContain('reboot pve1')
   },
 

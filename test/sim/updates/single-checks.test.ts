@@ -8,21 +8,25 @@ import { roundOf } from '../../../src/core/state/initial.ts'
 import type { Input, State } from '../../../src/core/state/types.ts'
 import type { At } from '../../../src/core/time.ts'
 import { stepUpdates } from '../../../src/core/updates/step.ts'
-import { cycling } from '../../faces/situation.ts'
+import { powerCyclingState } from '../../faces/situation.ts'
 import { realCore } from '../core.ts'
 import { UpdateNight } from './update-night.ts'
 
 // In a story one fault trips several checks, so any one of them could be missing. These tests record a healthy update
 // and replay single decisions of it, each with one fact changed.
 
-type Moment = { readonly state: State; readonly input: Extract<Input, { kind: 'update-sight' }>; readonly now: At }
+type Moment = {
+  readonly state: State
+  readonly input: Extract<Input, { kind: 'update-observation' }>
+  readonly now: At
+}
 type Change = (moment: Moment) => unknown
 
 const moments: Moment[] = []
 const recording: typeof realCore = {
   ...realCore,
   decide: (state, input, now, slice) => {
-    if (input.kind === 'update-sight') moments.push({ state, input, now })
+    if (input.kind === 'update-observation') moments.push({ state, input, now })
     return realCore.decide(state, input, now, slice)
   },
 }
@@ -66,18 +70,18 @@ function changed(decision: Decision, change: Change): Moment {
   return moment
 }
 
-const siteOf = ({ input }: Moment) => input.sight.sites.main!
+const siteOf = ({ input }: Moment) => input.observation.sites.main!
 const site = (facts: Partial<UpdateSite>) => (at: Moment) => Object.assign(siteOf(at), facts)
 const node = (facts: Partial<UpdateNode>, names = ['pve2']) => {
   return (at: Moment) => siteOf(at).nodes.map((each) => names.includes(each.node) && Object.assign(each, facts))
 }
 const inside = (facts: Partial<HostFacts>) => (at: Moment) => {
-  const { inspected } = at.input.sight.hosts.pve1!
+  const { inspected } = at.input.observation.hosts.pve1!
   return inspected.ok && Object.assign(inspected.facts, facts)
 }
 const supply = (supply: string) => (at: Moment) => Object.assign(at.state.upsUnits.rack!, { supply })
 const switching = (target: string) => (at: Moment) =>
-  Object.assign(at.state.intents, { cycle: { ...Object.values(cycling().intents)[0], target } })
+  Object.assign(at.state.intents, { cycle: { ...Object.values(powerCyclingState().intents)[0], target } })
 const NO_MODULE = { code: 'dkms', blocks: 'reboot', sentence: 'A module is missing.' } as const
 
 const IN_THE_CLUSTER: [string, string, Change][] = [
@@ -111,7 +115,7 @@ test.each<[Decision, string, string, Change]>([
     'the simulated upgrade shows a problem',
     'dkms',
     ({ input }) => {
-      const { checked } = input.sight.hosts.pve1!
+      const { checked } = input.observation.hosts.pve1!
       return checked?.ok && Object.assign(checked.pending, { problems: [NO_MODULE] })
     },
   ],
@@ -130,7 +134,7 @@ test.each<[Decision, string, string, Change]>([
 test('a host is not begun if the window has closed during its check', () => {
   const moment = changed('the start of a host', ({ state, input }) => {
     Object.assign(runOf(state), { ignoresWindows: false })
-    Object.assign(input.sight, { minuteOfWeek: 0 })
+    Object.assign(input.observation, { minuteOfWeek: 0 })
   })
   expect(replay(moment)).toMatchObject({ sent: [], step: 'pending' })
 })

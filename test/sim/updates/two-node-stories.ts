@@ -86,9 +86,11 @@ export const twoNodeStories: Stories = {
     const night = open(TWO).order('run', PVE1).reaches('pve1', 'booting')
     const look = night.look.bind(night)
     night.look = (wanted) => {
-      const sight = look(wanted)
-      const { main } = sight.sites
-      return main === undefined ? sight : { ...sight, sites: { main: { ...main, nodes: main.nodes.slice(0, 1) } } }
+      const observation = look(wanted)
+      const { main } = observation.sites
+      return main === undefined
+        ? observation
+        : { ...observation, sites: { main: { ...main, nodes: main.nodes.slice(0, 1) } } }
     }
     expect(night.stops('not-member').actions).not.toContain(ARM)
   },

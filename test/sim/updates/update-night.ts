@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { minuteOfWeek } from '../../../src/app/alerting/local-time.ts'
 import { currentHost, hasStopped, liveRun } from '../../../src/core/queries/live-update.ts'
 import type { ActionResult } from '../../../src/core/state/features/cluster-actions.ts'
-import type { UpdateSight, WantedSight } from '../../../src/core/state/features/update-observation.ts'
+import type { UpdateObservation, WantedObservation } from '../../../src/core/state/features/update-observation.ts'
 import type {
   HostStep,
   RunOptions,
@@ -14,9 +14,9 @@ import type { Effect } from '../../../src/core/state/types.ts'
 import { forecastUpdate } from '../../../src/core/updates/forecast/forecast.ts'
 import { newRun } from '../../../src/core/updates/orders.ts'
 import { updateSiteOf } from '../../../src/core/updates/site.ts'
-import { wantedSight } from '../../../src/core/updates/step.ts'
+import { nextObservationRequest } from '../../../src/core/updates/step.ts'
 import { siteOf } from '../../../src/core/ups/site.ts'
-import { HostInside } from '../../../src/lab/world/host-inside.ts'
+import { SimulatedPackageSystem } from '../../../src/lab/world/host-inside.ts'
 import type { Guest } from '../../../src/lab/world/index.ts'
 import { readUps } from '../../../src/lab/world/ups/read.ts'
 import type { Core } from '../core.ts'
@@ -41,7 +41,7 @@ export class UpdateNight {
   patching = false
   /** Kills the watchdog once this action, counted from 0, is committed: before it is sent, or after. */
   killAt?: { readonly action: number; readonly sent: boolean }
-  readonly #insides: ReadonlyMap<string, HostInside>
+  readonly #insides: ReadonlyMap<string, SimulatedPackageSystem>
   #process = 0
 
   constructor(core: Core, options: SiteOptions = {}) {
@@ -65,7 +65,9 @@ export class UpdateNight {
       }),
     })
     this.proxmox = new ProxmoxSide(this.sim)
-    this.#insides = new Map(this.proxmox.cluster.nodes.map((node) => [node.name, new HostInside(this.sim, node)]))
+    this.#insides = new Map(
+      this.proxmox.cluster.nodes.map((node) => [node.name, new SimulatedPackageSystem(this.sim, node)]),
+    )
     this.ranOn = this.runningGuests()
     this.sim.start()
     this.#tick()
@@ -81,8 +83,8 @@ export class UpdateNight {
     return this.run.hosts.map(({ host, result }) => `${host} ${result}`).join(', ')
   }
 
-  inside(host: string): HostInside {
-    return this.#insides.get(host) as HostInside
+  inside(host: string): SimulatedPackageSystem {
+    return this.#insides.get(host) as SimulatedPackageSystem
   }
 
   guest(name: string): Guest {
@@ -105,8 +107,10 @@ export class UpdateNight {
     const made = newRun(state, options, 'plan', this.sim.now())
     assert(made.ok)
     const packages = { securityOnly: made.run.securityOnly }
-    const sight = this.look(made.run.hosts.map(({ host, cluster }) => ({ host, cluster, packages, mobility: true })))
-    return forecastUpdate({ ...made, state, sight, now: this.sim.now() })
+    const observation = this.look(
+      made.run.hosts.map(({ host, cluster }) => ({ host, cluster, packages, mobility: true })),
+    )
+    return forecastUpdate({ ...made, state, observation, now: this.sim.now() })
   }
 
   until(what: string, holds: () => boolean): this {
@@ -147,7 +151,7 @@ export class UpdateNight {
     return this
   }
 
-  look(wanted: WantedSight): UpdateSight {
+  look(wanted: WantedObservation): UpdateObservation {
     const at = this.sim.now()
     const hosts = wanted.map(({ host, unit, packages, mobility: isAsked }) => {
       const guests = this.proxmox.cluster.guests.filter(({ node, running }) => isAsked && running && node === host)
@@ -207,9 +211,9 @@ export class UpdateNight {
     const { sim } = this
     assert(looks < MAX_LOOKS_AT_ONCE, 'the update goes round in circles')
     const run = sim.running ? liveRun(sim.state) : undefined
-    const wanted = run && wantedSight(sim.state, run, sim.now())
+    const wanted = run && nextObservationRequest(sim.state, run, sim.now())
     if (run === undefined || wanted === undefined) return
-    sim.deliver({ kind: 'update-sight', run: run.id, turn: run.turn, sight: this.look(wanted) })
+    sim.deliver({ kind: 'update-observation', run: run.id, turn: run.turn, observation: this.look(wanted) })
     if (liveRun(sim.state)?.turn !== run.turn) sim.at(sim.nowMs + 1, () => this.#show(looks + 1))
   }
 

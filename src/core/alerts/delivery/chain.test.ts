@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { DEFAULT_RECEIVER } from '../../../config/testing/defaults.ts'
 import type { Delivery, DeliveryState, Notification } from '../../alert-catalog/types.ts'
 import type { ReceiverPolicy } from '../policy.ts'
-import { type ChainView, firstLast, moveOf, postsOf, stepAfter } from './chain.ts'
+import { type ChainView, chainTargetsOf, lastImmediateStep, nextChainMove, stepAfter } from './chain.ts'
 
 const receiver = (more: Partial<ReceiverPolicy> = {}): ReceiverPolicy => ({
   ...DEFAULT_RECEIVER,
@@ -15,25 +15,29 @@ const not = (gone: string) => (channel: string) => channel !== gone
 
 describe('escalation chains', () => {
   test('a channel that appears in several steps is notified once, at its earliest step', () => {
-    expect(postsOf(receiver(), 0, 0, all)).toEqual([
+    expect(chainTargetsOf(receiver(), 0, 0, all)).toEqual([
       { channel: 'chat', step: 0 },
       { channel: 'mail', step: 0 },
     ])
     const twice = receiver({ chain: [['chat'], ['chat', 'phone']] })
-    expect(postsOf(twice, 0, 1, all)).toEqual([
+    expect(chainTargetsOf(twice, 0, 1, all)).toEqual([
       { channel: 'chat', step: 0 },
       { channel: 'phone', step: 1 },
     ])
-    expect(postsOf(receiver(), 0, 9, not('chat')).map(({ channel }) => channel)).toEqual(['mail', 'phone', 'siren'])
+    expect(chainTargetsOf(receiver(), 0, 9, not('chat')).map(({ channel }) => channel)).toEqual([
+      'mail',
+      'phone',
+      'siren',
+    ])
   })
 
   test('a chain starts with its first step, with all steps for an emergency, and with the steps reached for a resolution', () => {
-    expect(firstLast(receiver(), 'critical', 0)).toBe(0)
-    expect(firstLast(receiver({ criticalAllAtOnce: true }), 'critical', 0)).toBe(2)
-    expect(firstLast(receiver({ criticalAllAtOnce: true }), 'warning', 0)).toBe(0)
-    expect(firstLast(receiver(), 'emergency', 0)).toBe(2)
-    expect(firstLast(receiver(), 'warning', 1)).toBe(1)
-    expect(firstLast(receiver(), 'warning', 9)).toBe(2)
+    expect(lastImmediateStep(receiver(), 'critical', 0)).toBe(0)
+    expect(lastImmediateStep(receiver({ criticalAllAtOnce: true }), 'critical', 0)).toBe(2)
+    expect(lastImmediateStep(receiver({ criticalAllAtOnce: true }), 'warning', 0)).toBe(0)
+    expect(lastImmediateStep(receiver(), 'emergency', 0)).toBe(2)
+    expect(lastImmediateStep(receiver(), 'warning', 1)).toBe(1)
+    expect(lastImmediateStep(receiver(), 'warning', 9)).toBe(2)
   })
 
   test('a chain continues with the next step that has a configured channel', () => {
@@ -72,7 +76,7 @@ const LATER = { nowMs: 300_000 }
 const LAST = { nextStep: undefined, notification: notification({ step: 2, nextStepMs: undefined }) }
 
 describe('the next move of a notification', () => {
-  test.each<[string, ChainView, ReturnType<typeof moveOf>]>([
+  test.each<[string, ChainView, ReturnType<typeof nextChainMove>]>([
     ['it waits while it is on its way', view([delivery('queued')]), 'wait'],
     ['one channel that has it is enough', view([delivery('delivered'), delivery('queued', 'mail')]), 'confirmed'],
     ['what was merged has arrived', view([delivery('merged')]), 'confirmed'],
@@ -109,6 +113,6 @@ describe('the next move of a notification', () => {
     ],
     ['an earlier step may still deliver it', view([delivery('queued'), delivery('dead', 'siren', 2)], LAST), 'wait'],
   ])('an open notification takes the expected step: %s', (_, given, expected) => {
-    expect(moveOf(given)).toBe(expected)
+    expect(nextChainMove(given)).toBe(expected)
   })
 })

@@ -2,19 +2,19 @@ import type { AlertSeverity, Delivery, Notification } from '../../alert-catalog/
 import type { ReceiverPolicy } from '../policy.ts'
 
 /** A channel that should receive a message, and its step in the escalation chain. */
-export type Post = { readonly channel: string; readonly step: number }
+export type ChainTarget = { readonly channel: string; readonly step: number }
 
 /**
  * Returns the channels of the steps `from` to `to`. Each channel appears once, with its earliest step. Channels that
  * are not configured are skipped.
  */
-export function postsOf(
+export function chainTargetsOf(
   receiver: ReceiverPolicy,
   from: number,
   to: number,
   isThere: (channel: string) => boolean,
-): readonly Post[] {
-  const posts: Post[] = []
+): readonly ChainTarget[] {
+  const posts: ChainTarget[] = []
   for (let step = from; step <= to; step += 1) {
     for (const channel of receiver.chain[step] ?? []) {
       if (isThere(channel) && !posts.some((post) => post.channel === channel)) posts.push({ channel, step })
@@ -27,7 +27,7 @@ export function postsOf(
  * Returns the last of the steps that are notified immediately, which is normally the first step. Emergencies go to all
  * steps, as do critical alerts with `criticalAllAtOnce`. A resolution goes to all steps that the firing alert reached.
  */
-export function firstLast(receiver: ReceiverPolicy, severity: AlertSeverity, reachedStep: number): number {
+export function lastImmediateStep(receiver: ReceiverPolicy, severity: AlertSeverity, reachedStep: number): number {
   const last = receiver.chain.length - 1
   if (severity === 'emergency') return last
   if (severity === 'critical' && receiver.criticalAllAtOnce) return last
@@ -67,11 +67,11 @@ export type ChainView = {
 export type ChainMove = 'wait' | 'confirmed' | 'next-step' | 'exhausted'
 
 /** Decides what happens next to an open notification. */
-export function moveOf(view: ChainView): ChainMove {
+export function nextChainMove(view: ChainView): ChainMove {
   const { notification, deliveries, nextStep, loops, nowMs } = view
   const arrived = view.elsewhere || deliveries.some((delivery) => hasArrived(delivery) && !loops(delivery.channel))
   if (view.acknowledged || (arrived && !view.waitsForPerson)) return 'confirmed'
-  if (nextStep === undefined) return arrived || deliveries.some(isOnItsWay) ? 'wait' : 'exhausted'
+  if (nextStep === undefined) return arrived || deliveries.some(isDeliveryPending) ? 'wait' : 'exhausted'
   if (notification.nextStepMs !== undefined && notification.nextStepMs <= nowMs) return 'next-step'
   const current = deliveries.filter(({ step }) => step === notification.step)
   const lost = current.every(({ state, channel }) => state === 'dead' || (loops(channel) && state === 'delivered'))
@@ -83,6 +83,6 @@ export function hasArrived({ state }: Delivery): boolean {
   return state === 'delivered' || state === 'merged' || state === 'dropped'
 }
 
-export function isOnItsWay({ state }: Delivery): boolean {
+export function isDeliveryPending({ state }: Delivery): boolean {
   return state === 'queued' || state === 'sending'
 }

@@ -1,6 +1,6 @@
 import type { AlertEventKind, Delivery, Incident, TimelineEntry, TimelineKind } from '../../alert-catalog/types.ts'
-import { spell } from '../../phrase.ts'
-import { descriptionOf, loudest, summaryOf } from '../incidents/incident.ts'
+import { durationText } from '../../phrase.ts'
+import { descriptionOf, highestSeverity, summaryOf } from '../incidents/incident.ts'
 import type { Message, MessageAlert } from '../message.ts'
 
 /** An incident in a message, together with the event that is being reported. */
@@ -14,7 +14,7 @@ export type NotifiedIncident = {
   readonly state?: MessageAlert['state']
 }
 
-export type Speaker = {
+export type SenderInfo = {
   readonly sender: string
   readonly timeZone?: string
   /** The URL of the runbook, which replaces the relative path in built-in alerts. */
@@ -24,7 +24,7 @@ export type Speaker = {
 }
 
 /** The kinds of timeline entry that a message shows. Entries about deliveries are of no use to the reader. */
-const SHOWN: readonly TimelineKind[] = ['changed', 'escalated', 'note', 'acknowledged']
+const SHOWN_TIMELINE_KINDS: readonly TimelineKind[] = ['changed', 'escalated', 'note', 'acknowledged']
 const MAX_LINES = 5
 const MAX_NAMED = 2
 
@@ -33,16 +33,16 @@ export function compose(
   delivery: Pick<Delivery, 'id' | 'createdMs' | 'digest'>,
   shown: readonly NotifiedIncident[],
   { thread, late }: { readonly thread: string; readonly late: string | undefined },
-  { sender, timeZone, runbookUrl, pageUrl }: Speaker,
+  { sender, timeZone, runbookUrl, pageUrl }: SenderInfo,
 ): Message {
-  const alerts = shown.map((each) => ({ ...alertOf(each, runbookUrl), pageUrl: cardUrl(each.incident, pageUrl) }))
+  const alerts = shown.map((each) => ({ ...alertOf(each, runbookUrl), pageUrl: alertPageUrl(each.incident, pageUrl) }))
   const firing = alerts.filter(({ status }) => status === 'firing')
   return {
     key: `d-${delivery.id}-${Math.round(delivery.createdMs).toString(36)}`,
     thread,
     kind: delivery.digest ? 'digest' : 'alerts',
     status: statusOf(alerts),
-    severity: loudest((firing.length > 0 ? firing : alerts).map(({ severity }) => severity)),
+    severity: highestSeverity((firing.length > 0 ? firing : alerts).map(({ severity }) => severity)),
     title: titleOf(alerts),
     alerts,
     late,
@@ -58,7 +58,7 @@ export function threadOf({ fingerprint, startsMs }: Pick<Incident, 'fingerprint'
 }
 
 /** An alert that could not be stored has no ID and no detail page, so its link points to the overview. */
-function cardUrl({ id }: Incident, base: string | undefined): string | undefined {
+function alertPageUrl({ id }: Incident, base: string | undefined): string | undefined {
   if (base === undefined) return undefined
   return id > 0 ? `${base}/#/alerts/${id}` : `${base}/`
 }
@@ -87,7 +87,7 @@ function alertOf({ incident, event, story, folded, state }: NotifiedIncident, ba
     link,
     acknowledgedBy: acknowledged?.by,
     timeline: story
-      .filter(({ kind }) => SHOWN.includes(kind))
+      .filter(({ kind }) => SHOWN_TIMELINE_KINDS.includes(kind))
       .slice(-MAX_LINES)
       .map(({ atMs, sentence }) => ({ atMs, sentence })),
     folded,
@@ -123,7 +123,7 @@ export function lateSentence(
   const lateMs = nowMs - createdMs
   if (lateMs < LATE_MS) return undefined
   const why = lastError?.sentence.replace(/\.$/, '') ?? 'it was waiting in the queue'
-  return `Delivered ${spell(Math.round(lateMs / 60_000) * 60_000)} late: ${why}.`
+  return `Delivered ${durationText(Math.round(lateMs / 60_000) * 60_000)} late: ${why}.`
 }
 
 const CANARY_TITLES = {
@@ -135,7 +135,7 @@ const CANARY_TITLES = {
 export function canaryMessage(
   kind: 'drill' | 'test',
   id: string,
-  { sender, timeZone }: Speaker,
+  { sender, timeZone }: SenderInfo,
   nowMs: number,
 ): Message {
   return {

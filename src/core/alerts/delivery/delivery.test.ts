@@ -4,15 +4,15 @@ import type { AlertEvent, AlertEventKind, Incident } from '../../alert-catalog/t
 import { lateSentence } from './compose.ts'
 import {
   chunksOf,
-  editOf,
+  findMessageToEdit,
   incidentsOf,
   isWorthNotifying,
   mayEdit,
+  mostImportantEvents,
   onlyUpdates,
   priorityOf,
-  weightiest,
 } from './events.ts'
-import { fullBucket, takeOne, untilFreeMs } from './rate.ts'
+import { fullBucket, takeToken, untilNextTokenMs } from './rate.ts'
 
 const event = (incident: number, kind: AlertEventKind): AlertEvent => ({
   incident,
@@ -70,8 +70,8 @@ const byKey = (a: AlertEvent, b: AlertEvent) => (a.key < b.key ? -1 : a.key > b.
 describe('event selection', () => {
   test('a message reports the most important event of each incident', () => {
     const events = [event(1, 'firing'), event(2, 'update'), event(1, 'resolved'), event(2, 'reminder')]
-    expect(weightiest(events)).toEqual([event(1, 'resolved'), event(2, 'reminder')])
-    expect(weightiest([event(1, 'escalated'), event(1, 'firing')])).toEqual([event(1, 'escalated')])
+    expect(mostImportantEvents(events)).toEqual([event(1, 'resolved'), event(2, 'reminder')])
+    expect(mostImportantEvents([event(1, 'escalated'), event(1, 'firing')])).toEqual([event(1, 'escalated')])
   })
 
   test.each<[AlertEventKind, Incident['status'], boolean, boolean]>([
@@ -106,12 +106,12 @@ describe('message edits', () => {
 
   test('a message is edited only if it shows exactly the same incidents', () => {
     const ends = [event(1, 'resolved'), event(2, 'resolved')]
-    expect(editOf(ends, () => shown(2, 1))).toBe('m1')
-    expect(editOf(ends, () => shown(1, 2, 3))).toBeUndefined()
-    expect(editOf(ends, () => shown(1))).toBeUndefined()
-    expect(editOf(ends, () => shown(1, 3))).toBeUndefined()
-    expect(editOf(ends, () => undefined)).toBeUndefined()
-    expect(editOf([], () => shown())).toBeUndefined()
+    expect(findMessageToEdit(ends, () => shown(2, 1))).toBe('m1')
+    expect(findMessageToEdit(ends, () => shown(1, 2, 3))).toBeUndefined()
+    expect(findMessageToEdit(ends, () => shown(1))).toBeUndefined()
+    expect(findMessageToEdit(ends, () => shown(1, 3))).toBeUndefined()
+    expect(findMessageToEdit(ends, () => undefined)).toBeUndefined()
+    expect(findMessageToEdit([], () => shown())).toBeUndefined()
   })
 })
 
@@ -134,13 +134,13 @@ describe('channel rate limits', () => {
   test('the rate limit allows a burst and then one message at a time', () => {
     let bucket = fullBucket(rate, 0)
     for (let count = 0; count < 3; count += 1) {
-      expect(untilFreeMs(bucket, rate, 0)).toBe(0)
-      bucket = takeOne(bucket, rate, 0)
+      expect(untilNextTokenMs(bucket, rate, 0)).toBe(0)
+      bucket = takeToken(bucket, rate, 0)
     }
-    expect(untilFreeMs(bucket, rate, 0)).toBe(1_000)
-    expect(untilFreeMs(bucket, rate, 400)).toBe(600)
-    expect(untilFreeMs(bucket, rate, 1_000)).toBe(0)
-    expect(untilFreeMs(bucket, rate, 60_000)).toBe(0)
+    expect(untilNextTokenMs(bucket, rate, 0)).toBe(1_000)
+    expect(untilNextTokenMs(bucket, rate, 400)).toBe(600)
+    expect(untilNextTokenMs(bucket, rate, 1_000)).toBe(0)
+    expect(untilNextTokenMs(bucket, rate, 60_000)).toBe(0)
   })
 
   test('the rate limit is never exceeded, whatever the timing of the requests', () => {
@@ -151,8 +151,8 @@ describe('channel rate limits', () => {
         let sent = 0
         for (const step of steps) {
           nowMs += step
-          if (untilFreeMs(bucket, rate, nowMs) > 0) continue
-          bucket = takeOne(bucket, rate, nowMs)
+          if (untilNextTokenMs(bucket, rate, nowMs) > 0) continue
+          bucket = takeToken(bucket, rate, nowMs)
           sent += 1
         }
         expect(sent).toBeLessThanOrEqual(rate.burst + Math.floor(nowMs / rate.refillMs) + 1)
@@ -161,6 +161,6 @@ describe('channel rate limits', () => {
   })
 
   test('an invalid rate limit allows one message at a time', () => {
-    expect(untilFreeMs(fullBucket({ burst: 0, refillMs: 0 }, 0), { burst: 0, refillMs: 0 }, 0)).toBe(0)
+    expect(untilNextTokenMs(fullBucket({ burst: 0, refillMs: 0 }, 0), { burst: 0, refillMs: 0 }, 0)).toBe(0)
   })
 })

@@ -1,14 +1,21 @@
 import type { AlertEvent, AlertEventKind, AlertSeverity, Incident } from '../../alert-catalog/types.ts'
 
 /** The event kinds in ascending order of importance. A message reports only the most important event per incident. */
-const WEIGHT: readonly AlertEventKind[] = ['update', 'reminder', 'notice', 'firing', 'escalated', 'resolved']
+const KINDS_BY_IMPORTANCE: readonly AlertEventKind[] = [
+  'update',
+  'reminder',
+  'notice',
+  'firing',
+  'escalated',
+  'resolved',
+]
 
 /** Returns the most important event of each incident, in the order in which the incidents first appear. */
-export function weightiest(events: readonly AlertEvent[]): readonly AlertEvent[] {
+export function mostImportantEvents(events: readonly AlertEvent[]): readonly AlertEvent[] {
   const found = new Map<number, AlertEvent>()
   for (const event of events) {
     const known = found.get(event.incident)
-    if (known === undefined || WEIGHT.indexOf(event.kind) > WEIGHT.indexOf(known.kind)) {
+    if (known === undefined || KINDS_BY_IMPORTANCE.indexOf(event.kind) > KINDS_BY_IMPORTANCE.indexOf(known.kind)) {
       found.set(event.incident, event)
     }
   }
@@ -50,27 +57,27 @@ export function chunksOf(events: readonly AlertEvent[], max = MAX_ALERTS): reado
 }
 
 /** Lower values are sent first: firing alerts by severity, then resolutions, then digests, then updates. */
-const FIRING: Readonly<Record<AlertSeverity, number>> = { emergency: 0, critical: 10, warning: 20, info: 30 }
-const REMINDER = 5
-const RESOLVED = 50
-const DIGEST = 60
-const UPDATE = 70
+const FIRING_PRIORITY: Readonly<Record<AlertSeverity, number>> = { emergency: 0, critical: 10, warning: 20, info: 30 }
+const REMINDER_PENALTY = 5
+const RESOLVED_PRIORITY = 50
+const DIGEST_PRIORITY = 60
+const UPDATE_PRIORITY = 70
 
 /** Deliveries with this priority or a more urgent one are attempted immediately, even if the channel is backing off. */
-export const URGENT = FIRING.critical
+export const URGENT_PRIORITY = FIRING_PRIORITY.critical
 
 export function priorityOf(
   shown: readonly { readonly kind: AlertEventKind; readonly severity: AlertSeverity }[],
   digest: boolean,
 ): number {
-  if (digest) return DIGEST
-  return shown.reduce((lowest, { kind, severity }) => Math.min(lowest, priority(kind, severity)), UPDATE)
+  if (digest) return DIGEST_PRIORITY
+  return shown.reduce((lowest, { kind, severity }) => Math.min(lowest, priority(kind, severity)), UPDATE_PRIORITY)
 }
 
 function priority(kind: AlertEventKind, severity: AlertSeverity): number {
-  if (kind === 'resolved') return RESOLVED
-  if (kind === 'update') return UPDATE
-  return FIRING[severity] + (kind === 'reminder' ? REMINDER : 0)
+  if (kind === 'resolved') return RESOLVED_PRIORITY
+  if (kind === 'update') return UPDATE_PRIORITY
+  return FIRING_PRIORITY[severity] + (kind === 'reminder' ? REMINDER_PENALTY : 0)
 }
 
 /** Reports whether the events can be delivered by editing an existing message. New and escalated alerts cannot. */
@@ -83,7 +90,7 @@ export function onlyUpdates(events: readonly AlertEvent[]): boolean {
 }
 
 /** Finds the message to edit, which must show exactly the incidents of these events. */
-export function editOf(
+export function findMessageToEdit(
   events: readonly AlertEvent[],
   shownBy: (incident: number) => { readonly ref: string; readonly incidents: readonly number[] } | undefined,
 ): string | undefined {

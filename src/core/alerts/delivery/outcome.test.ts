@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Delivery } from '../../alert-catalog/types.ts'
-import { afterTry, MAX_WAIT_MS, type Tried, waitMs } from './outcome.ts'
+import { type AttemptResult, applyAttempt, MAX_WAIT_MS, retryBackoffMs } from './outcome.ts'
 
 const NOW = 1_000_000
 const delivery = (more: Partial<Delivery> = {}): Delivery => ({
@@ -21,15 +21,15 @@ const delivery = (more: Partial<Delivery> = {}): Delivery => ({
   digest: false,
   ...more,
 })
-const failed = (more: Partial<Extract<Tried, { ok: false }>> = {}): Tried => ({
+const failed = (more: Partial<Extract<AttemptResult, { ok: false }>> = {}): AttemptResult => ({
   ok: false,
   code: 'server-error',
   sentence: 'it answered 500',
   advice: 'later',
   ...more,
 })
-const afterOne = (tried: Tried, of = delivery(), failures = 0) =>
-  afterTry(of, tried, { nowMs: NOW, failures, random: 0.5, sent: 'as it was' })
+const afterOne = (tried: AttemptResult, of = delivery(), failures = 0) =>
+  applyAttempt(of, tried, { nowMs: NOW, failures, random: 0.5, sent: 'as it was' })
 
 describe('delivery attempts', () => {
   test("a successful attempt marks the delivery as delivered and resets the channel's failures", () => {
@@ -89,20 +89,25 @@ describe('delivery attempts', () => {
     expect(half.delivery).toMatchObject({ progress: '1', frozen: 'as it was' })
     // Progress does not count as a further failure of the channel.
     expect(half.failures).toBe(1)
-    const more = afterTry(half.delivery, failed({ progress: '2' }), {
+    const more = applyAttempt(half.delivery, failed({ progress: '2' }), {
       nowMs: NOW,
       failures: 1,
       random: 0,
       sent: 'other',
     })
     expect(more.delivery).toMatchObject({ progress: '2', frozen: 'as it was' })
-    const stuck = afterTry(more.delivery, failed({ progress: '2' }), { nowMs: NOW, failures: 1, random: 0, sent: '' })
+    const stuck = applyAttempt(more.delivery, failed({ progress: '2' }), {
+      nowMs: NOW,
+      failures: 1,
+      random: 0,
+      sent: '',
+    })
     expect(stuck.failures).toBe(2)
   })
 
   test('a delivery is never lost: it is delivered, queued for a retry, or dead with a reason', () => {
     const tried = fc.oneof(
-      fc.constant<Tried>({ ok: true }),
+      fc.constant<AttemptResult>({ ok: true }),
       fc.record({
         ok: fc.constant(false as const),
         code: fc.string(),
@@ -114,7 +119,7 @@ describe('delivery attempts', () => {
     )
     fc.assert(
       fc.property(tried, fc.boolean(), fc.nat(50), fc.nat(50), (outcome, plain, attempts, failures) => {
-        const { delivery: next, pauseMs } = afterOne(outcome as Tried, delivery({ plain, attempts }), failures)
+        const { delivery: next, pauseMs } = afterOne(outcome as AttemptResult, delivery({ plain, attempts }), failures)
         expect(['delivered', 'queued', 'dead']).toContain(next.state)
         if (next.state === 'dead') expect(next.lastError).toBeDefined()
         expect(pauseMs).toBeLessThanOrEqual(MAX_WAIT_MS)
@@ -126,21 +131,21 @@ describe('delivery attempts', () => {
 
 describe('retry backoff', () => {
   test('the backoff doubles from 5 s to 10 min', () => {
-    expect([1, 2, 3, 7, 8, 50].map((failures) => waitMs(failures, 0.5))).toEqual([
+    expect([1, 2, 3, 7, 8, 50].map((failures) => retryBackoffMs(failures, 0.5))).toEqual([
       5_000, 10_000, 20_000, 320_000, 600_000, 600_000,
     ])
   })
 
   test('the backoff has 25 percent of jitter, so that retries are spread out', () => {
-    expect(waitMs(1, 0)).toBe(3_750)
-    expect(waitMs(1, 1)).toBe(6_250)
+    expect(retryBackoffMs(1, 0)).toBe(3_750)
+    expect(retryBackoffMs(1, 1)).toBe(6_250)
   })
 
   test('the backoff follows the delay that the service requests, within limits', () => {
-    expect(waitMs(1, 0, 30_000)).toBe(30_000)
-    expect(waitMs(1, 0, 86_400_000)).toBe(3_600_000)
+    expect(retryBackoffMs(1, 0, 30_000)).toBe(30_000)
+    expect(retryBackoffMs(1, 0, 86_400_000)).toBe(3_600_000)
     // A service that requests a delay of zero is still retried less and less often.
-    expect([1, 2, 3, 4].map((failures) => waitMs(failures, 0, 0))).toEqual([250, 500, 1_000, 2_000])
-    expect(waitMs(50, 0, 0)).toBe(600_000)
+    expect([1, 2, 3, 4].map((failures) => retryBackoffMs(failures, 0, 0))).toEqual([250, 500, 1_000, 2_000])
+    expect(retryBackoffMs(50, 0, 0)).toBe(600_000)
   })
 })

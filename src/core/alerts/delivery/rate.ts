@@ -8,12 +8,12 @@ export function fullBucket({ burst }: Rate, nowMs: number): Bucket {
 }
 
 /** Returns the time until the next message may be sent, or 0 if it may be sent now. */
-export function untilFreeMs(bucket: Bucket, rate: Rate, nowMs: number): number {
+export function untilNextTokenMs(bucket: Bucket, rate: Rate, nowMs: number): number {
   const { tokens } = refilled(bucket, rate, nowMs)
   return tokens >= 1 ? 0 : Math.ceil((1 - tokens) * rate.refillMs)
 }
 
-export function takeOne(bucket: Bucket, rate: Rate, nowMs: number): Bucket {
+export function takeToken(bucket: Bucket, rate: Rate, nowMs: number): Bucket {
   const { tokens } = refilled(bucket, rate, nowMs)
   return { tokens: Math.max(0, tokens - 1), atMs: nowMs }
 }

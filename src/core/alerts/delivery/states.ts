@@ -12,19 +12,19 @@ import { matchedLabels } from '../routing/matchers.ts'
 /** How often firing alerts are resent. This matches Prometheus's `--rules.alert.resend-delay`. */
 export const RESEND_MS = 60_000
 /** How long resolved alerts keep being resent. This matches `resolvedRetention` in rules/alerting.go. */
-export const RESEND_END_MS = 900_000
+export const RESEND_RESOLVED_MS = 900_000
 /**
  * How long a one-time event is presented as a firing alert. Alertmanager flushes a group every `group_interval` (5 min
  * by default), and drops alerts that have resolved by then.
  */
-export const MOMENT_MS = 900_000
+export const ONE_TIME_ALERT_MS = 900_000
 /** The lifetime of a firing alert that will not be resent. */
 const UNREPEATED_MS = 21_600_000
 
 /** The label that distinguishes repeated one-time events. Without it they would look like one ongoing alert. */
 const OCCURRENCE = 'watchdog_occurrence'
 
-const BEGINS: readonly AlertEvent['kind'][] = ['firing', 'escalated']
+const STARTING_EVENT_KINDS: readonly AlertEvent['kind'][] = ['firing', 'escalated']
 
 /**
  * Reports whether an incident is resent periodically. Alerts that came from Alertmanager are not, because they may go
@@ -36,19 +36,19 @@ export function isRepeated({ source }: Pick<Incident, 'source'>): boolean {
 }
 
 /** Returns how to present an incident that is sent with these events, or undefined if its own times apply. */
-export function stateOf(
+export function alertmanagerStateOf(
   incident: Pick<Incident, 'id' | 'status' | 'source'>,
   events: readonly AlertEvent[],
 ): MessageAlert['state'] {
   const { id, status } = incident
   if (!isRepeated(incident)) return status === 'firing' ? { isMoment: false, forMs: UNREPEATED_MS } : undefined
-  const begins = events.some((event) => event.incident === id && BEGINS.includes(event.kind))
+  const begins = events.some((event) => event.incident === id && STARTING_EVENT_KINDS.includes(event.kind))
   const isMoment = status === 'notice' || (status === 'resolved' && begins)
-  return isMoment ? { isMoment, forMs: MOMENT_MS } : undefined
+  return isMoment ? { isMoment, forMs: ONE_TIME_ALERT_MS } : undefined
 }
 
 /** Returns the state for an alert that is sent from memory while the store is unavailable, and so cannot be resent. */
-export function stateInPassing(status: Incident['status']): MessageAlert['state'] {
+export function stateWithoutResend(status: Incident['status']): MessageAlert['state'] {
   return status === 'firing' ? { isMoment: false, forMs: UNREPEATED_MS } : undefined
 }
 
@@ -66,7 +66,7 @@ export function withoutOccurrence(update: AlertUpdate): AlertUpdate | undefined 
  * Adds the `severity` label, which Alertmanager routes by, if the source (such as a script) provided none. Alerts that
  * came from Alertmanager are left unchanged, because different labels would create a second alert there.
  */
-export function asState(incident: Incident): Incident {
+export function withRoutingLabels(incident: Incident): Incident {
   return isRepeated(incident) ? { ...incident, labels: matchedLabels(incident) } : incident
 }
 

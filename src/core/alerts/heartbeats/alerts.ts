@@ -1,10 +1,10 @@
 import type { AlertUpdate } from '../../alert-catalog/types.ts'
-import { spell } from '../../phrase.ts'
+import { durationText } from '../../phrase.ts'
 import { fingerprintOf } from '../fingerprint.ts'
-import type { Expectation, Watched } from './types.ts'
+import type { ExpectedSender, SenderRecord } from './types.ts'
 
 export const HEARTBEAT_MISSING = 'HeartbeatMissing'
-export const HEARTBEAT_ILL = 'HeartbeatIll'
+export const HEARTBEAT_UNHEALTHY = 'HeartbeatIll'
 
 const MAX_REASONS = 10
 const MAX_REASON = 300
@@ -15,14 +15,14 @@ const MAX_SENDER = 100
  * sender's interval, if known.
  */
 export function missingAlert(
-  expectation: Expectation,
-  watched: Watched,
+  expectation: ExpectedSender,
+  watched: SenderRecord,
   usualMs: number | undefined,
   quietMs: number,
   nowMs: number,
 ): AlertUpdate {
   const { name, alertMatchers } = expectation
-  const quiet = spell(quietMs)
+  const quiet = durationText(quietMs)
   if (watched.last === undefined) {
     const where =
       alertMatchers === undefined
@@ -33,26 +33,27 @@ export function missingAlert(
       description: `${name} has been expected for ${quiet} and has not sent a heartbeat. ${where} It may never have been configured.`,
     })
   }
-  const usual = usualMs === undefined ? 'Its interval is not known yet.' : `One is expected every ${spell(usualMs)}.`
+  const usual =
+    usualMs === undefined ? 'Its interval is not known yet.' : `One is expected every ${durationText(usualMs)}.`
   return alert(expectation, HEARTBEAT_MISSING, nowMs - quietMs, {
     summary: `${name} has stopped sending heartbeats`,
-    description: `No heartbeat from ${called(name, watched)} for ${quiet}. ${usual} It is down or cannot reach this watchdog, and may be unable to send its own alerts.`,
+    description: `No heartbeat from ${senderDisplayName(name, watched)} for ${quiet}. ${usual} It is down or cannot reach this watchdog, and may be unable to send its own alerts.`,
   })
 }
 
 /** Builds the alert for a sender that reports itself as unhealthy. */
-export function illAlert(
-  expectation: Expectation,
-  watched: Watched,
+export function unhealthyAlert(
+  expectation: ExpectedSender,
+  watched: SenderRecord,
   reasons: readonly string[],
   startsMs: number,
 ): AlertUpdate {
   const said = reasons.map((reason) => oneLine(reason, MAX_REASON)).filter((reason) => reason !== '')
   const more = said.length > MAX_REASONS ? ` And ${said.length - MAX_REASONS} more.` : ''
   const words = said.length === 0 ? 'It gives no reason.' : `${said.slice(0, MAX_REASONS).join(' ')}${more}`
-  return alert(expectation, HEARTBEAT_ILL, startsMs, {
+  return alert(expectation, HEARTBEAT_UNHEALTHY, startsMs, {
     summary: `${expectation.name} reports that it is unhealthy`,
-    description: `${called(expectation.name, watched)} reports: ${words}`,
+    description: `${senderDisplayName(expectation.name, watched)} reports: ${words}`,
   })
 }
 
@@ -67,7 +68,7 @@ export function sameReasons(one: AlertUpdate, other: AlertUpdate): boolean {
 }
 
 function alert(
-  { name, severity = 'critical' }: Expectation,
+  { name, severity = 'critical' }: ExpectedSender,
   alertname: string,
   startsMs: number,
   annotations: AlertUpdate['annotations'],
@@ -78,7 +79,7 @@ function alert(
 }
 
 /** Returns `site`, or `site (pve-watch-1)` if the sender reports a different name. */
-function called(name: string, { sender }: Watched): string {
+function senderDisplayName(name: string, { sender }: SenderRecord): string {
   const own = sender === undefined ? '' : oneLine(sender, MAX_SENDER)
   return own === '' || own === name ? name : `${name} (${own})`
 }

@@ -3,49 +3,49 @@ import { describe, expect, test } from 'vitest'
 import { type At, later } from '../../time.ts'
 import { fingerprintOf } from '../fingerprint.ts'
 import {
-  allowedMs,
-  expected,
-  expectedNoMore,
-  handedOver,
-  leftMs,
-  look,
+  afterWatchdogResume,
+  checkForMissing,
+  heartbeatTimeoutMs,
   NEVER_SEEN_MS,
-  resumed,
-  takeBeat,
+  newSenderRecord,
+  recordHeartbeat,
+  resolveSenderAlerts,
   UNKNOWN_PERIOD_MS,
+  untilMissingMs,
+  withoutSubmitted,
 } from './expect.ts'
 import { statusOf } from './status.ts'
-import type { Beat, Expectation, Watched } from './types.ts'
+import type { ExpectedSender, ReceivedHeartbeat, SenderRecord } from './types.ts'
 
 const START: At = { wallMs: 1.7e12, bootId: 'boot', monoMs: 5_000_000 }
-const HEALTHY: Beat = { well: true, reasons: [] }
+const HEALTHY: ReceivedHeartbeat = { well: true, reasons: [] }
 const MINUTE = 60_000
 const past = (ms: number) => later(START, ms)
 
-const SITE: Expectation = { name: 'site' }
+const SITE: ExpectedSender = { name: 'site' }
 
 /** Simulates heartbeats at these milliseconds after the start, with a check every few seconds and one at the end. */
 function run(
-  expectation: Expectation,
+  expectation: ExpectedSender,
   beatsMs: readonly number[],
   endMs: number,
-  from: Watched = expected(expectation.name, START),
+  from: SenderRecord = newSenderRecord(expectation.name, START),
   stepMs = 5_000,
-): Watched {
+): SenderRecord {
   let watched = from
   const beats = beatsMs.toSorted((a, b) => a - b)
   for (let ms = 0; ; ms = Math.min(ms + stepMs, endMs)) {
     while (beats[0] !== undefined && beats[0] <= ms) {
-      watched = takeBeat(expectation, watched, HEALTHY, past(beats.shift() ?? 0))
+      watched = recordHeartbeat(expectation, watched, HEALTHY, past(beats.shift() ?? 0))
     }
-    watched = look(expectation, watched, START, past(ms))
+    watched = checkForMissing(expectation, watched, START, past(ms))
     if (ms >= endMs) return watched
   }
 }
 
 const every = (ms: number, count: number, fromMs = 0) =>
   Array.from({ length: count }, (_, index) => fromMs + index * ms)
-const alertsOf = ({ owed }: Watched) => owed.map(({ status, labels }) => `${status} ${labels.alertname}`)
+const alertsOf = ({ owed }: SenderRecord) => owed.map(({ status, labels }) => `${status} ${labels.alertname}`)
 
 describe('a sender whose heartbeats stop', () => {
   test('a sender is missing after three periods, and recovers with its next heartbeat', () => {
@@ -63,7 +63,7 @@ describe('a sender whose heartbeats stop', () => {
     expect(alert?.annotations.description).toBe(
       'No heartbeat from site for 15 min. One is expected every 5 min. It is down or cannot reach this watchdog, and may be unable to send its own alerts.',
     )
-    const back = takeBeat(SITE, quiet, HEALTHY, past(50 * MINUTE))
+    const back = recordHeartbeat(SITE, quiet, HEALTHY, past(50 * MINUTE))
     expect(back.missing).toBeUndefined()
     expect(back.owed.at(-1)).toEqual({ ...alert, status: 'resolved', endsMs: past(50 * MINUTE).wallMs })
   })
@@ -78,7 +78,7 @@ describe('a sender whose heartbeats stop', () => {
   })
 
   test('a sender has a timeout of 15 minutes while its period is unknown', () => {
-    expect(allowedMs(SITE, run(SITE, [0, MINUTE], MINUTE))).toBe(UNKNOWN_PERIOD_MS)
+    expect(heartbeatTimeoutMs(SITE, run(SITE, [0, MINUTE], MINUTE))).toBe(UNKNOWN_PERIOD_MS)
     expect(alertsOf(run(SITE, [0, MINUTE], 16 * MINUTE - 5_000))).toEqual([])
     const quiet = run(SITE, [0, MINUTE], 16 * MINUTE)
     expect(alertsOf(quiet)).toEqual(['firing HeartbeatMissing'])
@@ -86,10 +86,10 @@ describe('a sender whose heartbeats stop', () => {
   })
 
   test('a configured period and grace time override the learned ones', () => {
-    expect(allowedMs({ ...SITE, everyMs: 10_000 }, run(SITE, [0], 0))).toBe(100_000)
-    expect(allowedMs({ ...SITE, everyMs: MINUTE, graceMs: 5_000 }, run(SITE, [0], 0))).toBe(65_000)
-    expect(allowedMs({ ...SITE, graceMs: 0 }, run(SITE, every(MINUTE, 4), 3 * MINUTE))).toBe(MINUTE)
-    expect(allowedMs({ ...SITE, everyMs: 3_600_000 }, expected('site', START))).toBe(3 * 3_600_000)
+    expect(heartbeatTimeoutMs({ ...SITE, everyMs: 10_000 }, run(SITE, [0], 0))).toBe(100_000)
+    expect(heartbeatTimeoutMs({ ...SITE, everyMs: MINUTE, graceMs: 5_000 }, run(SITE, [0], 0))).toBe(65_000)
+    expect(heartbeatTimeoutMs({ ...SITE, graceMs: 0 }, run(SITE, every(MINUTE, 4), 3 * MINUTE))).toBe(MINUTE)
+    expect(heartbeatTimeoutMs({ ...SITE, everyMs: 3_600_000 }, newSenderRecord('site', START))).toBe(3 * 3_600_000)
   })
 })
 
@@ -117,40 +117,45 @@ describe('a sender that never sent a heartbeat', () => {
 })
 
 describe('an unhealthy sender', () => {
-  const ill = (...reasons: string[]): Beat => ({ well: false, reasons, sender: 'pve-watch-1' })
+  const ill = (...reasons: string[]): ReceivedHeartbeat => ({ well: false, reasons, sender: 'pve-watch-1' })
 
   test('an unhealthy sender is reported with its reasons, updated when they change, and resolved when it recovers', () => {
-    let watched = takeBeat(SITE, expected('site', START), ill('The outbox is stuck.', 'A drill failed.'), past(0))
+    let watched = recordHeartbeat(
+      SITE,
+      newSenderRecord('site', START),
+      ill('The outbox is stuck.', 'A drill failed.'),
+      past(0),
+    )
     expect(watched.ill?.annotations).toEqual({
       summary: 'site reports that it is unhealthy',
       description: 'site (pve-watch-1) reports: The outbox is stuck. A drill failed.',
     })
-    watched = takeBeat(SITE, watched, ill('The outbox is stuck.'), past(MINUTE))
+    watched = recordHeartbeat(SITE, watched, ill('The outbox is stuck.'), past(MINUTE))
     expect(watched.owed).toHaveLength(2)
     expect(watched.ill?.startsMs).toBe(START.wallMs)
-    watched = takeBeat(SITE, watched, HEALTHY, past(2 * MINUTE))
+    watched = recordHeartbeat(SITE, watched, HEALTHY, past(2 * MINUTE))
     expect(alertsOf(watched)).toEqual(['firing HeartbeatIll', 'firing HeartbeatIll', 'resolved HeartbeatIll'])
     expect(watched.ill).toBeUndefined()
   })
 
   test('an unhealthy sender is not reported again just because a duration in its reasons grows', () => {
-    const first = takeBeat(SITE, expected('site', START), ill('Nobody was reached for 11 min.'), past(0))
-    expect(takeBeat(SITE, first, ill('Nobody was reached for 12 min.'), past(MINUTE)).owed).toHaveLength(1)
+    const first = recordHeartbeat(SITE, newSenderRecord('site', START), ill('Nobody was reached for 11 min.'), past(0))
+    expect(recordHeartbeat(SITE, first, ill('Nobody was reached for 12 min.'), past(MINUTE)).owed).toHaveLength(1)
   })
 
   test('an unhealthy sender can also go missing, and is still unhealthy when it returns', () => {
-    let watched = takeBeat(SITE, expected('site', START), ill('x'), past(0))
-    watched = look(SITE, watched, START, past(UNKNOWN_PERIOD_MS))
-    watched = takeBeat(SITE, watched, ill('x'), past(UNKNOWN_PERIOD_MS + MINUTE))
+    let watched = recordHeartbeat(SITE, newSenderRecord('site', START), ill('x'), past(0))
+    watched = checkForMissing(SITE, watched, START, past(UNKNOWN_PERIOD_MS))
+    watched = recordHeartbeat(SITE, watched, ill('x'), past(UNKNOWN_PERIOD_MS + MINUTE))
     expect(alertsOf(watched)).toEqual(['firing HeartbeatIll', 'firing HeartbeatMissing', 'resolved HeartbeatMissing'])
     expect(watched.ill).toBeDefined()
   })
 
   test('the reasons of a sender are limited to single lines of bounded length', () => {
     const many = Array.from({ length: 500 }, (_, index) => `reason ${index}`)
-    const watched = takeBeat(
+    const watched = recordHeartbeat(
       SITE,
-      expected('site', START),
+      newSenderRecord('site', START),
       { well: false, reasons: ['a\nb\u202e\u0000c', '💥'.repeat(10_000), ...many], sender: 'x\r\ny' },
       past(0),
     )
@@ -159,7 +164,7 @@ describe('an unhealthy sender', () => {
     expect(text).toMatch(/reason 7 And 492 more\.$/)
     expect(text.isWellFormed()).toBe(true)
     expect(text.length).toBeLessThan(1_000)
-    const none = takeBeat(SITE, expected('site', START), { well: false, reasons: [' \n'] }, past(0))
+    const none = recordHeartbeat(SITE, newSenderRecord('site', START), { well: false, reasons: [' \n'] }, past(0))
     expect(none.ill?.annotations.description).toBe('site reports: It gives no reason.')
   })
 })
@@ -169,35 +174,35 @@ describe('downtime of the watchdog', () => {
 
   test('after downtime of the watchdog, each sender gets one more period, and at least two minutes', () => {
     const back = later(past(9 * MINUTE), 3_600_000)
-    const watched = resumed(usual, back)
-    expect(leftMs(SITE, watched, back, back)).toBe(120_000)
-    expect(look(SITE, watched, back, later(back, 119_999)).missing).toBeUndefined()
-    expect(look(SITE, watched, back, later(back, 120_000)).missing).toBeDefined()
+    const watched = afterWatchdogResume(usual, back)
+    expect(untilMissingMs(SITE, watched, back, back)).toBe(120_000)
+    expect(checkForMissing(SITE, watched, back, later(back, 119_999)).missing).toBeUndefined()
+    expect(checkForMissing(SITE, watched, back, later(back, 120_000)).missing).toBeDefined()
   })
 
   test("the watchdog's own downtime is not learned as an interval", () => {
     const back = later(past(9 * MINUTE), 3_600_000)
-    const watched = takeBeat(SITE, resumed(usual, back), HEALTHY, later(back, 1_000))
+    const watched = recordHeartbeat(SITE, afterWatchdogResume(usual, back), HEALTHY, later(back, 1_000))
     expect(watched.intervalsMs).toEqual(usual.intervalsMs)
-    expect(takeBeat(SITE, watched, HEALTHY, later(back, 61_000)).intervalsMs.at(-1)).toBe(MINUTE)
+    expect(recordHeartbeat(SITE, watched, HEALTHY, later(back, 61_000)).intervalsMs.at(-1)).toBe(MINUTE)
   })
 
   test('a timeout still expires after the watchdog reboots with a wrong clock', () => {
     for (const wallMs of [0, START.wallMs + 9 * MINUTE, 4e12]) {
       const boot: At = { wallMs, bootId: 'next', monoMs: 1_000 }
-      const watched = resumed(usual, boot)
-      expect(leftMs(SITE, watched, boot, boot)).toBeGreaterThanOrEqual(120_000)
-      expect(look(SITE, watched, boot, later(boot, 3 * MINUTE)).missing).toBeDefined()
+      const watched = afterWatchdogResume(usual, boot)
+      expect(untilMissingMs(SITE, watched, boot, boot)).toBeGreaterThanOrEqual(120_000)
+      expect(checkForMissing(SITE, watched, boot, later(boot, 3 * MINUTE)).missing).toBeDefined()
     }
   })
 
   test('firing alerts and the start of an expectation survive a restart', () => {
     const missing = run(SITE, [], NEVER_SEEN_MS)
     const boot: At = { wallMs: START.wallMs + 3_600_000, bootId: 'next', monoMs: 0 }
-    expect(resumed(missing, boot)).toMatchObject({ missing: missing.missing, owed: missing.owed })
-    expect(look(SITE, resumed(missing, boot), boot, boot).owed).toHaveLength(1)
-    const waiting = resumed(expected('site', START), boot)
-    expect(look(SITE, waiting, boot, later(boot, UNKNOWN_PERIOD_MS)).missing).toBeDefined()
+    expect(afterWatchdogResume(missing, boot)).toMatchObject({ missing: missing.missing, owed: missing.owed })
+    expect(checkForMissing(SITE, afterWatchdogResume(missing, boot), boot, boot).owed).toHaveLength(1)
+    const waiting = afterWatchdogResume(newSenderRecord('site', START), boot)
+    expect(checkForMissing(SITE, waiting, boot, later(boot, UNKNOWN_PERIOD_MS)).missing).toBeDefined()
   })
 })
 
@@ -206,17 +211,17 @@ describe('clocks', () => {
     const usual = run(SITE, every(MINUTE, 10), 9 * MINUTE)
     for (const jumpMs of [-86_400_000, 86_400_000]) {
       const at = (ms: number): At => ({ ...past(ms), wallMs: past(ms).wallMs + jumpMs })
-      expect(look(SITE, usual, START, at(10 * MINUTE)).missing).toBeUndefined()
-      const missing = look(SITE, usual, START, at(12 * MINUTE)).missing
+      expect(checkForMissing(SITE, usual, START, at(10 * MINUTE)).missing).toBeUndefined()
+      const missing = checkForMissing(SITE, usual, START, at(12 * MINUTE)).missing
       expect(missing?.startsMs).toBe(at(9 * MINUTE).wallMs)
-      const beat = takeBeat(SITE, usual, HEALTHY, at(10 * MINUTE))
+      const beat = recordHeartbeat(SITE, usual, HEALTHY, at(10 * MINUTE))
       expect(beat.intervalsMs.at(-1)).toBe(MINUTE)
     }
   })
 
   test('a delayed heartbeat does not move the time of the last heartbeat backwards', () => {
     const usual = run(SITE, every(MINUTE, 10), 9 * MINUTE)
-    const watched = takeBeat(SITE, usual, HEALTHY, past(2 * MINUTE))
+    const watched = recordHeartbeat(SITE, usual, HEALTHY, past(2 * MINUTE))
     expect(watched.last).toEqual(usual.last)
     expect(watched.intervalsMs).toEqual(usual.intervalsMs)
   })
@@ -239,12 +244,12 @@ describe('a period that changes', () => {
 
 describe('stored records', () => {
   test('alerts resolve when a sender is no longer expected, and submitted updates leave the record', () => {
-    let watched = takeBeat(SITE, expected('site', START), { well: false, reasons: [] }, past(0))
-    watched = look(SITE, watched, START, past(UNKNOWN_PERIOD_MS))
-    const ended = expectedNoMore(watched, past(UNKNOWN_PERIOD_MS).wallMs)
+    let watched = recordHeartbeat(SITE, newSenderRecord('site', START), { well: false, reasons: [] }, past(0))
+    watched = checkForMissing(SITE, watched, START, past(UNKNOWN_PERIOD_MS))
+    const ended = resolveSenderAlerts(watched, past(UNKNOWN_PERIOD_MS).wallMs)
     expect(alertsOf(ended).slice(-2)).toEqual(['resolved HeartbeatMissing', 'resolved HeartbeatIll'])
-    expect(handedOver(ended, new Set(ended.owed.slice(0, 3))).owed).toEqual(ended.owed.slice(3))
-    expect(handedOver(ended, new Set())).toBe(ended)
+    expect(withoutSubmitted(ended, new Set(ended.owed.slice(0, 3))).owed).toEqual(ended.owed.slice(3))
+    expect(withoutSubmitted(ended, new Set())).toBe(ended)
   })
 
   test('the record of a sender survives a round trip through JSON', () => {
@@ -254,8 +259,8 @@ describe('stored records', () => {
 
   test('the status of a sender is described in a sentence', () => {
     const at = past(10 * MINUTE)
-    const sentence = (watched: Watched, expectation = SITE) => statusOf(expectation, watched, START, at).sentence
-    expect(sentence(expected('site', START))).toBe(
+    const sentence = (watched: SenderRecord, expectation = SITE) => statusOf(expectation, watched, START, at).sentence
+    expect(sentence(newSenderRecord('site', START))).toBe(
       'site has not sent a heartbeat yet. Without a heartbeat it counts as missing in 20 min.',
     )
     const usual = run(SITE, every(MINUTE, 10), 9 * MINUTE)
@@ -270,7 +275,7 @@ describe('stored records', () => {
       periodMs: MINUTE,
       dueMs: past(12 * MINUTE).wallMs,
     })
-    const missing = look(SITE, usual, START, past(20 * MINUTE))
+    const missing = checkForMissing(SITE, usual, START, past(20 * MINUTE))
     expect(statusOf(SITE, missing, START, past(20 * MINUTE))).toMatchObject({
       state: 'missing',
       sentence: missing.missing?.annotations.description,
@@ -309,7 +314,7 @@ describe('arbitrary sender behaviour', () => {
     const beats = [0, 45_866, 86_000, 129_000, 215_000, 260_866, 301_000, 387_003]
     const living = run(SITE, beats, 387_003, undefined, 4_300)
     expect(living.last).toEqual(past(387_003))
-    expect(allowedMs(SITE, living)).toBe(3 * 45_866)
+    expect(heartbeatTimeoutMs(SITE, living)).toBe(3 * 45_866)
     expect(alertsOf(run(SITE, beats, 387_003 + 3 * 45_866 - 1, undefined, 4_300))).toEqual([])
     expect(alertsOf(run(SITE, beats, 387_003 + 3 * 45_866, undefined, 4_300))).toEqual(['firing HeartbeatMissing'])
   })
@@ -322,7 +327,7 @@ describe('arbitrary sender behaviour', () => {
         const stepMs = Math.max(1_000, Math.floor(ms / 10))
         const living = run(SITE, beats, lastMs, undefined, stepMs)
         expect(alertsOf(living)).toEqual([])
-        const allowed = allowedMs(SITE, { ...living, last: START })
+        const allowed = heartbeatTimeoutMs(SITE, { ...living, last: START })
         // The guarantee is three real periods, or one period and a minute and a half, plus jitter.
         expect(allowed).toBeLessThanOrEqual(Math.max(UNKNOWN_PERIOD_MS, 3 * 1.3 * ms, 1.3 * ms + 90_000))
         const dead = run(SITE, beats, lastMs + allowed + 2 * stepMs, undefined, stepMs)
@@ -337,7 +342,7 @@ describe('arbitrary sender behaviour', () => {
       fc.property(period, fc.integer({ min: 3, max: 30 }), (ms, count) => {
         const living = run(SITE, every(ms, count), ms * (count - 1), undefined, ms)
         const known = ms * (count - 1) >= 90_000
-        expect(allowedMs(SITE, living)).toBe(known ? Math.max(3 * ms, ms + 90_000) : UNKNOWN_PERIOD_MS)
+        expect(heartbeatTimeoutMs(SITE, living)).toBe(known ? Math.max(3 * ms, ms + 90_000) : UNKNOWN_PERIOD_MS)
       }),
     )
   })

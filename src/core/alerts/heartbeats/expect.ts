@@ -1,8 +1,8 @@
 import type { AlertUpdate } from '../../alert-catalog/types.ts'
 import { type At, elapsedMs } from '../../time.ts'
-import { illAlert, missingAlert, resolvedAlert, sameReasons } from './alerts.ts'
-import { afterSilence, BURST_MS, periodOf, withInterval } from './period.ts'
-import type { Beat, Expectation, Watched } from './types.ts'
+import { missingAlert, resolvedAlert, sameReasons, unhealthyAlert } from './alerts.ts'
+import { BURST_MS, intervalsAfterGap, periodOf, withInterval } from './period.ts'
+import type { ExpectedSender, ReceivedHeartbeat, SenderRecord } from './types.ts'
 
 /** The timeout that applies until the sender's interval is known. */
 export const UNKNOWN_PERIOD_MS = 900_000
@@ -12,14 +12,14 @@ const LATE_PERIODS = 2
 const MIN_LATE_MS = 90_000
 const MIN_OWN_GRACE_MS = 120_000
 const OWN_GRACE_MARGIN_MS = 30_000
-const MAX_OWED = 32
+const MAX_PENDING_UPDATES = 32
 
-export function expected(name: string, now: At): Watched {
+export function newSenderRecord(name: string, now: At): SenderRecord {
   return { name, since: now, intervalsMs: [], owed: [] }
 }
 
 /** Returns the configured or learned interval in milliseconds, or undefined while it is still being learned. */
-export function periodMs({ everyMs }: Expectation, { intervalsMs }: Watched): number | undefined {
+export function periodMs({ everyMs }: ExpectedSender, { intervalsMs }: SenderRecord): number | undefined {
   return everyMs ?? periodOf(intervalsMs)
 }
 
@@ -27,7 +27,7 @@ export function periodMs({ everyMs }: Expectation, { intervalsMs }: Watched): nu
  * Returns the timeout after which a sender counts as missing. It runs from the last heartbeat or, if there was none,
  * from when the sender was first expected.
  */
-export function allowedMs(expectation: Expectation, watched: Watched): number {
+export function heartbeatTimeoutMs(expectation: ExpectedSender, watched: SenderRecord): number {
   const period = periodMs(expectation, watched)
   const { graceMs } = expectation
   const allowed =
@@ -42,41 +42,51 @@ export function allowedMs(expectation: Expectation, watched: Watched): number {
  * when the watchdog started or resumed listening. Heartbeats may have been lost before then, so every sender gets one
  * more interval from that time, and at least two minutes.
  */
-export function leftMs(expectation: Expectation, watched: Watched, graceFrom: At, now: At): number {
+export function untilMissingMs(expectation: ExpectedSender, watched: SenderRecord, graceFrom: At, now: At): number {
   const period = periodMs(expectation, watched)
   const grace = period === undefined ? UNKNOWN_PERIOD_MS : Math.max(MIN_OWN_GRACE_MS, period + OWN_GRACE_MARGIN_MS)
   const quietMs = elapsedMs(watched.last ?? watched.since, now)
-  return Math.max(allowedMs(expectation, watched) - quietMs, grace - elapsedMs(graceFrom, now))
+  return Math.max(heartbeatTimeoutMs(expectation, watched) - quietMs, grace - elapsedMs(graceFrom, now))
 }
 
 /** Marks a sender as missing if its timeout has passed. Returns the same object if nothing changes. */
-export function look(expectation: Expectation, watched: Watched, graceFrom: At, now: At): Watched {
-  if (watched.missing !== undefined || leftMs(expectation, watched, graceFrom, now) > 0) return watched
+export function checkForMissing(
+  expectation: ExpectedSender,
+  watched: SenderRecord,
+  graceFrom: At,
+  now: At,
+): SenderRecord {
+  if (watched.missing !== undefined || untilMissingMs(expectation, watched, graceFrom, now) > 0) return watched
   const quietMs = elapsedMs(watched.last ?? watched.since, now)
   const missing = missingAlert(expectation, watched, periodMs(expectation, watched), quietMs, now.wallMs)
-  return owing({ ...watched, missing }, missing)
+  return withPendingUpdate({ ...watched, missing }, missing)
 }
 
 /** Records a heartbeat. A delayed heartbeat never moves the time of the last heartbeat backwards. */
-export function takeBeat(expectation: Expectation, watched: Watched, beat: Beat, at: At): Watched {
+export function recordHeartbeat(
+  expectation: ExpectedSender,
+  watched: SenderRecord,
+  beat: ReceivedHeartbeat,
+  at: At,
+): SenderRecord {
   const last = watched.last !== undefined && elapsedMs(watched.last, at) < 0 ? watched.last : at
   const { sender = watched.sender } = beat
-  let next: Watched = { ...watched, last, ...rhythm(watched, at), sender }
+  let next: SenderRecord = { ...watched, last, ...updateIntervals(watched, at), sender }
   if (next.missing !== undefined) next = withoutAlert(next, 'missing', at.wallMs)
   if (beat.well) return next.ill === undefined ? next : withoutAlert(next, 'ill', at.wallMs)
-  const ill = illAlert(expectation, next, beat.reasons, next.ill?.startsMs ?? at.wallMs)
+  const ill = unhealthyAlert(expectation, next, beat.reasons, next.ill?.startsMs ?? at.wallMs)
   if (next.ill !== undefined && sameReasons(next.ill, ill)) return next
-  return owing({ ...next, ill }, ill)
+  return withPendingUpdate({ ...next, ill }, ill)
 }
 
-function rhythm(watched: Watched, at: At): Pick<Watched, 'burst' | 'intervalsMs'> {
+function updateIntervals(watched: SenderRecord, at: At): Pick<SenderRecord, 'burst' | 'intervalsMs'> {
   const { burst, intervalsMs, missing } = watched
   if (burst === undefined) return { burst: at, intervalsMs }
   const ms = elapsedMs(burst, at)
   if (ms < BURST_MS) return { burst, intervalsMs }
   return {
     burst: at,
-    intervalsMs: missing === undefined ? withInterval(intervalsMs, ms) : afterSilence(intervalsMs, ms),
+    intervalsMs: missing === undefined ? withInterval(intervalsMs, ms) : intervalsAfterGap(intervalsMs, ms),
   }
 }
 
@@ -84,7 +94,7 @@ function rhythm(watched: Watched, at: At): Pick<Watched, 'burst' | 'intervalsMs'
  * Adjusts a record after the watchdog starts or resumes. Its times move to the monotonic clock of this boot, because
  * the wall clock may be changed. The interval that spans the downtime is discarded, since the sender did not cause it.
  */
-export function resumed(watched: Watched, now: At): Watched {
+export function afterWatchdogResume(watched: SenderRecord, now: At): SenderRecord {
   const { burst: _, last, ...rest } = watched
   const here = (at: At): At => ({
     wallMs: at.wallMs,
@@ -95,7 +105,7 @@ export function resumed(watched: Watched, now: At): Watched {
 }
 
 /** Resolves all alerts about a sender that is no longer expected. */
-export function expectedNoMore(watched: Watched, nowMs: number): Watched {
+export function resolveSenderAlerts(watched: SenderRecord, nowMs: number): SenderRecord {
   let next = watched
   if (next.missing !== undefined) next = withoutAlert(next, 'missing', nowMs)
   if (next.ill !== undefined) next = withoutAlert(next, 'ill', nowMs)
@@ -103,16 +113,16 @@ export function expectedNoMore(watched: Watched, nowMs: number): Watched {
 }
 
 /** Removes the given updates from the record once they have been submitted. */
-export function handedOver(watched: Watched, updates: ReadonlySet<AlertUpdate>): Watched {
+export function withoutSubmitted(watched: SenderRecord, updates: ReadonlySet<AlertUpdate>): SenderRecord {
   const owed = watched.owed.filter((update) => !updates.has(update))
   return owed.length === watched.owed.length ? watched : { ...watched, owed }
 }
 
-function withoutAlert(watched: Watched, which: 'missing' | 'ill', endsMs: number): Watched {
+function withoutAlert(watched: SenderRecord, which: 'missing' | 'ill', endsMs: number): SenderRecord {
   const { [which]: alert, ...rest } = watched
-  return alert === undefined ? watched : owing(rest, resolvedAlert(alert, endsMs))
+  return alert === undefined ? watched : withPendingUpdate(rest, resolvedAlert(alert, endsMs))
 }
 
-function owing(watched: Watched, update: AlertUpdate): Watched {
-  return { ...watched, owed: [...watched.owed, update].slice(-MAX_OWED) }
+function withPendingUpdate(watched: SenderRecord, update: AlertUpdate): SenderRecord {
+  return { ...watched, owed: [...watched.owed, update].slice(-MAX_PENDING_UPDATES) }
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { afterSilence, KEPT_INTERVALS, periodOf, withInterval } from './period.ts'
+import { intervalsAfterGap, KEPT_INTERVALS, periodOf, withInterval } from './period.ts'
 
 const times = <T>(count: number, of: T): T[] => Array.from({ length: count }, () => of)
 
@@ -25,10 +25,10 @@ describe('period estimation', () => {
 
   test('the period is learned again after it gets longer, and after an outage', () => {
     const usual = times(KEPT_INTERVALS, 60_000)
-    const longer = afterSilence(usual, 300_000)
+    const longer = intervalsAfterGap(usual, 300_000)
     expect(periodOf(longer)).toBeUndefined()
     expect(periodOf(withInterval(longer, 300_000))).toBe(300_000)
-    let outage = afterSilence(usual, 7_200_000)
+    let outage = intervalsAfterGap(usual, 7_200_000)
     expect(periodOf(outage)).toBeUndefined()
     for (let beat = 0; beat < 2; beat += 1) outage = withInterval(outage, 60_000)
     expect(periodOf(outage)).toBe(60_000)

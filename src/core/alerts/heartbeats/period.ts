@@ -6,7 +6,7 @@ export const KEPT_INTERVALS = 20
 /** Each Alertmanager replica waits 15 s for the previous one, so three replicas spread over 30 s. */
 const REPLICAS_MS = 45_000
 /** An interval counts as a replica only if it is also shorter than this fraction of the typical interval. */
-const REPLICAS_PART = 0.4
+const REPLICA_FRACTION = 0.4
 /** No interval is learned until the heartbeats span this much time, because a user may just be testing the URL. */
 const MIN_SPAN_MS = 90_000
 /** Three heartbeats are enough if their two intervals agree within this factor. Four are always enough. */
@@ -24,7 +24,7 @@ export function periodOf(intervalsMs: readonly number[]): number | undefined {
   const sorted = intervalsMs.toSorted((a, b) => a - b)
   const usualMs = sorted[Math.ceil(sorted.length * 0.75) - 1]
   if (usualMs === undefined) return undefined
-  const whole = withoutReplicas(intervalsMs, Math.min(REPLICAS_MS, usualMs * REPLICAS_PART))
+  const whole = withoutReplicas(intervalsMs, Math.min(REPLICAS_MS, usualMs * REPLICA_FRACTION))
   if (whole.reduce((sum, ms) => sum + ms, 0) < MIN_SPAN_MS) return undefined
   const ordered = whole.toSorted((a, b) => a - b)
   const [shortest = 0, second] = ordered
@@ -55,7 +55,7 @@ export function withInterval(intervalsMs: readonly number[], ms: number): readon
  * period. Much shorter intervals are dropped, so that a longer period is learned quickly instead of being repeatedly
  * reported as an outage.
  */
-export function afterSilence(intervalsMs: readonly number[], ms: number): readonly number[] {
+export function intervalsAfterGap(intervalsMs: readonly number[], ms: number): readonly number[] {
   return withInterval(
     intervalsMs.filter((each) => each >= ms / 2),
     ms,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { HEALTH_PARTS, type HealthFacts, type HealthPart, proveHealth } from './proof.ts'
+import { evaluateHealth, HEALTH_PARTS, type HealthFacts, type HealthPart } from './proof.ts'
 
 const NOW = 1.7e12
 const MINUTE = 60_000
@@ -15,7 +15,7 @@ const HEALTHY: HealthFacts = {
   hasChannels: true,
 }
 const prove = (facts: Partial<HealthFacts>, counts?: readonly HealthPart[]) =>
-  proveHealth({ ...HEALTHY, ...facts }, NOW, counts)
+  evaluateHealth({ ...HEALTHY, ...facts }, NOW, counts)
 
 test('the watchdog is healthy if all checks pass', () => {
   expect(prove({})).toEqual({ well: true, early: false, reasons: [] })
@@ -23,7 +23,7 @@ test('the watchdog is healthy if all checks pass', () => {
 
 test('a pure dead man’s switch is healthy, because features that are not configured are not checked', () => {
   const { rounds: _, drill: __, ...rest } = HEALTHY
-  expect(proveHealth({ ...rest, devices: [] }, NOW)).toEqual({ well: true, early: false, reasons: [] })
+  expect(evaluateHealth({ ...rest, devices: [] }, NOW)).toEqual({ well: true, early: false, reasons: [] })
 })
 
 describe('failing health checks', () => {

@@ -1,4 +1,4 @@
-import { list, spell } from '../../phrase.ts'
+import { durationText, list } from '../../phrase.ts'
 
 /** The checks that make up the watchdog's health. The configuration can exclude some of them. */
 export const HEALTH_PARTS = ['rounds', 'store', 'outbox', 'power-devices', 'drill', 'receivers'] as const
@@ -35,7 +35,7 @@ export type HealthFacts = {
  * The result of the health checks. `well` means that all of them passed. `early` means that none failed, but some have
  * not run since startup. `reasons` are sentences for users and contain no secrets.
  */
-export type HealthProof = { readonly well: boolean; readonly early: boolean; readonly reasons: readonly string[] }
+export type HealthResult = { readonly well: boolean; readonly early: boolean; readonly reasons: readonly string[] }
 
 /** The maximum age of the last round, in intervals. This allows for one slow round and one lost round. */
 const ROUNDS_LATE = 3
@@ -46,11 +46,11 @@ const DEVICE_UNREACHABLE_MS = 600_000
 const DRILL_PERIODS = 2
 
 /** Decides whether the watchdog may report itself as healthy. `counts` lists the checks to run. */
-export function proveHealth(
+export function evaluateHealth(
   facts: HealthFacts,
   nowMs: number,
   counts: readonly HealthPart[] = HEALTH_PARTS,
-): HealthProof {
+): HealthResult {
   const reasons = counts.flatMap((part) => CHECKS[part](facts, nowMs))
   if (reasons.length > 0) return { well: false, early: false, reasons }
   const early = counts.includes('rounds') && facts.rounds !== undefined && lastRoundMs(facts) === undefined
@@ -71,8 +71,8 @@ const CHECKS: Readonly<Record<HealthPart, (facts: HealthFacts, nowMs: number) =>
     const lastMs = lastRoundMs(facts)
     const ageMs = nowMs - (lastMs ?? startedMs)
     if (ageMs > ROUNDS_LATE * rounds.intervalMs) {
-      const since = lastMs === undefined ? 'since the start' : `for ${spell(ageMs)}`
-      return [`No round of probes has finished ${since}; one is due every ${spell(rounds.intervalMs)}.`]
+      const since = lastMs === undefined ? 'since the start' : `for ${durationText(ageMs)}`
+      return [`No round of probes has finished ${since}; one is due every ${durationText(rounds.intervalMs)}.`]
     }
     // A single lost round is harmless, but two in a row mean that a probe is stuck.
     return rounds.lost > 1 ? [`${rounds.lost} rounds of probes in a row were lost: a probe is stuck.`] : []
@@ -83,10 +83,10 @@ const CHECKS: Readonly<Record<HealthPart, (facts: HealthFacts, nowMs: number) =>
     const { oldestCriticalMs, oldestInboxMs } = outbox
     const reasons: string[] = []
     if (oldestCriticalMs !== undefined && nowMs - oldestCriticalMs > CRITICAL_STUCK_MS) {
-      reasons.push(`A critical alert has reached nobody for ${spell(nowMs - oldestCriticalMs)}.`)
+      reasons.push(`A critical alert has reached nobody for ${durationText(nowMs - oldestCriticalMs)}.`)
     }
     if (oldestInboxMs !== undefined && nowMs - oldestInboxMs > INBOX_STUCK_MS) {
-      reasons.push(`Incoming alerts have waited ${spell(nowMs - oldestInboxMs)} to be processed.`)
+      reasons.push(`Incoming alerts have waited ${durationText(nowMs - oldestInboxMs)} to be processed.`)
     }
     return reasons
   },
@@ -100,18 +100,18 @@ const CHECKS: Readonly<Record<HealthPart, (facts: HealthFacts, nowMs: number) =>
     const since = Math.min(...unreachable.map(({ unreachableSinceMs = nowMs }) => unreachableSinceMs))
     const are = unreachable.length === 1 ? 'The power device' : 'The power devices'
     const have = unreachable.length === 1 ? 'has' : 'have'
-    return [`${are} ${names} ${have} not responded for ${spell(nowMs - since)}.`]
+    return [`${are} ${names} ${have} not responded for ${durationText(nowMs - since)}.`]
   },
   drill: ({ drill }, nowMs) => {
     if (drill === undefined) return []
     const { last, everyMs, expectedSinceMs } = drill
     if (last?.ok === false) {
       const by = last.failed.length === 0 ? '' : ` on ${list(last.failed)}`
-      return [`The last drill, ${spell(nowMs - last.atMs)} ago, did not arrive${by}.`]
+      return [`The last drill, ${durationText(nowMs - last.atMs)} ago, did not arrive${by}.`]
     }
     const ageMs = nowMs - (last?.atMs ?? expectedSinceMs)
     if (ageMs <= DRILL_PERIODS * everyMs) return []
-    return [`No drill has arrived for ${spell(ageMs)}; one is due every ${spell(everyMs)}.`]
+    return [`No drill has arrived for ${durationText(ageMs)}; one is due every ${durationText(everyMs)}.`]
   },
   receivers: ({ hasChannels }) => (hasChannels ? [] : ['Nobody can be notified: no channel is configured.']),
 }

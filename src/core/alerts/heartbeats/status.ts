@@ -1,10 +1,10 @@
-import { spell } from '../../phrase.ts'
+import { durationText } from '../../phrase.ts'
 import type { At } from '../../time.ts'
-import { leftMs, periodMs } from './expect.ts'
-import type { Expectation, Watched } from './types.ts'
+import { periodMs, untilMissingMs } from './expect.ts'
+import type { ExpectedSender, SenderRecord } from './types.ts'
 
 /** The status of a heartbeat sender as shown to users. Times are wall-clock milliseconds. */
-export type WatchedStatus = {
+export type SenderStatus = {
   readonly name: string
   readonly lastMs?: number
   readonly periodMs?: number
@@ -13,17 +13,17 @@ export type WatchedStatus = {
   readonly sentence: string
 }
 
-export function stateOf({ missing, ill, last }: Watched): WatchedStatus['state'] {
+export function stateOf({ missing, ill, last }: SenderRecord): SenderStatus['state'] {
   if (missing !== undefined) return 'missing'
   if (ill !== undefined) return 'ill'
   return last === undefined ? 'waiting' : 'well'
 }
 
-export function statusOf(expectation: Expectation, watched: Watched, graceFrom: At, now: At): WatchedStatus {
+export function statusOf(expectation: ExpectedSender, watched: SenderRecord, graceFrom: At, now: At): SenderStatus {
   const { name, last, missing } = watched
   const period = periodMs(expectation, watched)
   const state = stateOf(watched)
-  const left = leftMs(expectation, watched, graceFrom, now)
+  const left = untilMissingMs(expectation, watched, graceFrom, now)
   return {
     name,
     lastMs: last?.wallMs,
@@ -34,14 +34,19 @@ export function statusOf(expectation: Expectation, watched: Watched, graceFrom: 
   }
 }
 
-function sentenceOf(state: WatchedStatus['state'], expectation: Expectation, watched: Watched, left: number): string {
+function sentenceOf(
+  state: SenderStatus['state'],
+  expectation: ExpectedSender,
+  watched: SenderRecord,
+  left: number,
+): string {
   const { name, missing, ill } = watched
   if (state === 'missing') return missing?.annotations.description ?? ''
   if (state === 'ill') return ill?.annotations.description ?? ''
-  const until = `Without a heartbeat it counts as missing in ${spell(left)}.`
+  const until = `Without a heartbeat it counts as missing in ${durationText(left)}.`
   if (state === 'waiting') return `${name} has not sent a heartbeat yet. ${until}`
   const period = periodMs(expectation, watched)
   if (period === undefined) return `${name} is healthy; its interval is being learned. ${until}`
   const known = expectation.everyMs === undefined ? 'learned' : 'configured'
-  return `${name} is healthy; it sends a heartbeat every ${spell(period)} (${known}). ${until}`
+  return `${name} is healthy; it sends a heartbeat every ${durationText(period)} (${known}). ${until}`
 }

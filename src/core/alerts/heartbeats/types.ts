@@ -2,7 +2,7 @@ import type { AlertSeverity, AlertUpdate } from '../../alert-catalog/types.ts'
 import type { At } from '../../time.ts'
 
 /** A sender from which heartbeats are expected. */
-export type Expectation = {
+export type ExpectedSender = {
   readonly name: string
   /** The interval between heartbeats. It is learned if not set. */
   readonly everyMs?: number
@@ -15,10 +15,14 @@ export type Expectation = {
 }
 
 /** A heartbeat, with the health that the sender reports. */
-export type Beat = { readonly well: boolean; readonly reasons: readonly string[]; readonly sender?: string }
+export type ReceivedHeartbeat = {
+  readonly well: boolean
+  readonly reasons: readonly string[]
+  readonly sender?: string
+}
 
 /** The stored state of one sender. */
-export type Watched = {
+export type SenderRecord = {
   readonly name: string
   /** The time since which the sender has been expected. */
   readonly since: At

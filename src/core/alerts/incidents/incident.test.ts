@@ -1,17 +1,17 @@
 import { describe, expect, test } from 'vitest'
 import type { AlertEventKind, Incident } from '../../alert-catalog/types.ts'
-import { muted, notifiable, reviewed, whyMuted } from '../routing/muting.ts'
+import { muted, notifiable, reviewMuting, whyMuted } from '../routing/muting.ts'
 import {
   acknowledged,
   descriptionOf,
   eventKey,
   eventOf,
-  loudest,
+  highestSeverity,
+  markNotified,
   nextReminderMs,
-  notifiedNow,
   summaryOf,
 } from './incident.ts'
-import { takeNote } from './take-update.ts'
+import { applyNote } from './take-update.ts'
 
 const NOW = 1_000_000
 const incident = (more: Partial<Incident> = {}): Incident => ({
@@ -80,20 +80,20 @@ describe('summaries', () => {
 })
 
 test('the highest of several severities is selected, with info as the default', () => {
-  expect(loudest(['info', 'critical', 'warning'])).toBe('critical')
-  expect(loudest(['critical', 'emergency'])).toBe('emergency')
-  expect(loudest([])).toBe('info')
+  expect(highestSeverity(['info', 'critical', 'warning'])).toBe('critical')
+  expect(highestSeverity(['critical', 'emergency'])).toBe('emergency')
+  expect(highestSeverity([])).toBe('info')
 })
 
 describe('muting', () => {
   const cause = { by: 'silence' as const, silence }
 
   test('muting an incident is recorded once, with the author and reason', () => {
-    const step = reviewed(incident(), cause, NOW)
+    const step = reviewMuting(incident(), cause, NOW)
     expect(step).toMatchObject({ incident: { muted: { by: 'silence', id: 3, sinceMs: NOW } }, events: [] })
     expect(step?.lines).toEqual([{ kind: 'muted', sentence: 'It is silenced by anna (silence 3: a new disk).' }])
-    expect(reviewed(step?.incident as Incident, cause, NOW + 1)).toBeUndefined()
-    expect(reviewed(incident(), undefined, NOW)).toBeUndefined()
+    expect(reviewMuting(step?.incident as Incident, cause, NOW + 1)).toBeUndefined()
+    expect(reviewMuting(incident(), undefined, NOW)).toBeUndefined()
   })
 
   test('an inhibited incident names the alert that inhibits it', () => {
@@ -104,11 +104,11 @@ describe('muting', () => {
 
   test('unmuting sends a firing incident, either for the first time or as a reminder', () => {
     const silenced = muted(incident({ told: false }), cause, NOW)
-    expect(reviewed(silenced, undefined, NOW)).toMatchObject({ events: ['firing'] })
-    expect(reviewed({ ...silenced, told: true }, undefined, NOW)).toMatchObject({ events: ['reminder'] })
+    expect(reviewMuting(silenced, undefined, NOW)).toMatchObject({ events: ['firing'] })
+    expect(reviewMuting({ ...silenced, told: true }, undefined, NOW)).toMatchObject({ events: ['reminder'] })
     const known = { ...silenced, told: true, acknowledged: { by: 'anna', atMs: 1, comment: '' } }
-    expect(reviewed(known, undefined, NOW)).toMatchObject({ events: [] })
-    expect(reviewed(silenced, undefined, NOW)?.incident).not.toHaveProperty('muted')
+    expect(reviewMuting(known, undefined, NOW)).toMatchObject({ events: [] })
+    expect(reviewMuting(silenced, undefined, NOW)?.incident).not.toHaveProperty('muted')
   })
 
   test.each<[string, Partial<Incident>, AlertEventKind[], AlertEventKind[]]>([
@@ -149,8 +149,8 @@ describe('reminders', () => {
   })
 
   test('sending a notification schedules the next reminder', () => {
-    expect(notifiedNow(incident({ told: false }), HOUR, 100)).toMatchObject({ told: true, remindAtMs: 100 + HOUR })
-    expect(notifiedNow(incident({ told: false, remindAtMs: 5 }), 0, 100).remindAtMs).toBeUndefined()
+    expect(markNotified(incident({ told: false }), HOUR, 100)).toMatchObject({ told: true, remindAtMs: 100 + HOUR })
+    expect(markNotified(incident({ told: false, remindAtMs: 5 }), 0, 100).remindAtMs).toBeUndefined()
   })
 })
 
@@ -165,10 +165,10 @@ test('an acknowledgement stops reminders and updates the messages', () => {
 
 test('a note adds a timeline entry to each matching incident', () => {
   const note = { kind: 'note' as const, host: 'pve1', code: 'outlets-off', sentence: 'Every outlet is off.', atMs: 5 }
-  const steps = takeNote(note, [incident(), incident({ id: 8 })])
+  const steps = applyNote(note, [incident(), incident({ id: 8 })])
   expect(steps.map(({ events, lines }) => [events, lines])).toEqual([
     [['update'], [{ kind: 'note', sentence: 'Every outlet is off.' }]],
     [['update'], [{ kind: 'note', sentence: 'Every outlet is off.' }]],
   ])
-  expect(takeNote(note, [])).toEqual([])
+  expect(applyNote(note, [])).toEqual([])
 })

@@ -9,18 +9,18 @@ import {
   type Labels,
   type TimelineKind,
 } from '../../alert-catalog/types.ts'
-import { spell } from '../../phrase.ts'
+import { durationText } from '../../phrase.ts'
 
 /** An incident that has not been stored yet. */
 export type NewIncident = Omit<Incident, 'id'>
 
-export type Line = { readonly kind: TimelineKind; readonly sentence: string }
+export type TimelineLine = { readonly kind: TimelineKind; readonly sentence: string }
 
 /** A change to one incident: the row to write, the new timeline entries, and the events to send, in order. */
 export type IncidentStep = {
   /** A new incident has no ID. */
   readonly incident: Incident | NewIncident
-  readonly lines: readonly Line[]
+  readonly lines: readonly TimelineLine[]
   readonly events: readonly AlertEventKind[]
 }
 
@@ -72,13 +72,13 @@ export function nextReminderMs(
 }
 
 /** Marks the incident as notified and schedules its next reminder. */
-export function notifiedNow(incident: Incident, everyMs: number, nowMs: number): Incident {
+export function markNotified(incident: Incident, everyMs: number, nowMs: number): Incident {
   const { remindAtMs: _, ...rest } = incident
   const remindAtMs = nextReminderMs(incident, everyMs, nowMs)
   return { ...rest, told: true, remindAtMs }
 }
 
-type Keyed = Pick<Incident, 'id' | 'fingerprint' | 'source' | 'severity' | 'startsMs'>
+type EventKeyFields = Pick<Incident, 'id' | 'fingerprint' | 'source' | 'severity' | 'startsMs'>
 
 /** The sources whose alerts the other relay also receives. */
 const FROM_HOOKS: readonly AlertSource[] = ['alertmanager', 'proxmox', 'generic']
@@ -92,24 +92,24 @@ export function isFromHook({ source }: Pick<Incident, 'source'>): boolean {
  * alerts use the incident ID instead of the start time, which can shift when the clock is set. Events that can repeat
  * get a suffix: the severity for an escalation, and the time for a reminder or an update.
  */
-export function eventKey(incident: Keyed, kind: AlertEventKind, atMs: number): string {
+export function eventKey(incident: EventKeyFields, kind: AlertEventKind, atMs: number): string {
   const begin = isFromHook(incident) ? incident.startsMs : `#${incident.id}`
   const key = `${incident.fingerprint}:${kind}:${begin}`
   if (kind === 'escalated') return `${key}:${incident.severity}`
   return kind === 'reminder' || kind === 'update' ? `${key}:${atMs}` : key
 }
 
-export function eventOf(incident: Keyed, kind: AlertEventKind, atMs: number): AlertEvent {
+export function eventOf(incident: EventKeyFields, kind: AlertEventKind, atMs: number): AlertEvent {
   return { incident: incident.id, kind, atMs, key: eventKey(incident, kind, atMs) }
 }
 
-type Described = { readonly labels: Labels; readonly annotations: Labels }
+type LabelsAndAnnotations = { readonly labels: Labels; readonly annotations: Labels }
 
 /** The labels that identify the subject of an alert without a summary, in order of preference. */
 const SUBJECTS = ['host', 'node', 'instance', 'device', 'guest', 'job']
 
 /** Returns the alert's one-line summary, or its name and subject if the source provided none. */
-export function summaryOf({ labels, annotations }: Described): string {
+export function summaryOf({ labels, annotations }: LabelsAndAnnotations): string {
   const given = textOf(annotations, 'summary') || textOf(annotations, 'title')
   if (given !== '') return given
   const name = textOf(labels, 'alertname') || 'unnamed alert'
@@ -117,22 +117,22 @@ export function summaryOf({ labels, annotations }: Described): string {
   return subject === undefined ? name : `${name} (${subject})`
 }
 
-export function descriptionOf({ annotations }: Described): string {
+export function descriptionOf({ annotations }: LabelsAndAnnotations): string {
   return textOf(annotations, 'description') || textOf(annotations, 'message')
 }
 
 /** Returns the rank of a severity, where 0 is the lowest. */
-export function loudness(severity: AlertSeverity): number {
+export function severityRank(severity: AlertSeverity): number {
   return ALERT_SEVERITIES.indexOf(severity)
 }
 
-export function loudest(severities: readonly AlertSeverity[]): AlertSeverity {
-  return severities.reduce((one, other) => (loudness(other) > loudness(one) ? other : one), 'info')
+export function highestSeverity(severities: readonly AlertSeverity[]): AlertSeverity {
+  return severities.reduce((one, other) => (severityRank(other) > severityRank(one) ? other : one), 'info')
 }
 
 /** Returns a sentence such as `It is over after 15 min.` */
-export function overAfter(startsMs: number, endsMs: number): string {
-  return endsMs > startsMs ? `It is over after ${spell(endsMs - startsMs)}.` : 'It is over.'
+export function describeResolution(startsMs: number, endsMs: number): string {
+  return endsMs > startsMs ? `It is over after ${durationText(endsMs - startsMs)}.` : 'It is over.'
 }
 
 function textOf(texts: Labels, name: string): string {

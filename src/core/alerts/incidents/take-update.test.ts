@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { AlertUpdate, Incident, TimelineEntry } from '../../alert-catalog/types.ts'
 import { fingerprintOf } from '../fingerprint.ts'
 import { hasRow, newIncident } from './incident.ts'
-import { takeUpdate } from './take-update.ts'
+import { applyAlertUpdate } from './take-update.ts'
 
 const NOW = 1_000_000
 const labels = { alertname: 'HostDown', host: 'pve1' }
@@ -34,15 +34,17 @@ type Known = {
 
 /** Summarizes the result of an update: the incident ID or `new`, its status, its events and its timeline entries. */
 function taken(what: AlertUpdate, { firing, last = firing, story = [], wasNotified = false }: Known = {}) {
-  return takeUpdate(what, { firing, last, story: () => story, wasNotified: () => wasNotified }, NOW).map((step) => ({
-    of: hasRow(step.incident) ? step.incident.id : 'new',
-    status: step.incident.status,
-    startsMs: step.incident.startsMs,
-    endsMs: step.incident.endsMs,
-    events: step.events,
-    lines: step.lines.map(({ kind, sentence }) => `${kind}: ${sentence}`),
-    incident: step.incident,
-  }))
+  return applyAlertUpdate(what, { firing, last, story: () => story, wasNotified: () => wasNotified }, NOW).map(
+    (step) => ({
+      of: hasRow(step.incident) ? step.incident.id : 'new',
+      status: step.incident.status,
+      startsMs: step.incident.startsMs,
+      endsMs: step.incident.endsMs,
+      events: step.events,
+      lines: step.lines.map(({ kind, sentence }) => `${kind}: ${sentence}`),
+      incident: step.incident,
+    }),
+  )
 }
 
 describe('an alert that fires', () => {

@@ -1,8 +1,15 @@
 import type { AlertNote, AlertSource, AlertUpdate, Incident, TimelineEntry } from '../../alert-catalog/types.ts'
-import { type IncidentStep, type Line, loudness, newIncident, overAfter, summaryOf } from './incident.ts'
+import {
+  describeResolution,
+  type IncidentStep,
+  newIncident,
+  severityRank,
+  summaryOf,
+  type TimelineLine,
+} from './incident.ts'
 
 /** The stored incidents for a fingerprint: the one that is firing, and the most recent one in any state. */
-export type Known = {
+export type KnownIncidents = {
   readonly firing: Incident | undefined
   readonly last: Incident | undefined
   /** Reports whether a notification was sent or queued for a notice that is older than the most recent one. */
@@ -17,15 +24,15 @@ export type Known = {
  * Applies an alert update to the stored incidents. This is idempotent, because a sender that missed the response may
  * send its payload again.
  */
-export function takeUpdate(update: AlertUpdate, known: Known, nowMs: number): readonly IncidentStep[] {
+export function applyAlertUpdate(update: AlertUpdate, known: KnownIncidents, nowMs: number): readonly IncidentStep[] {
   const { firing, last } = known
   const ours = firing ?? last
-  if (isReturn(update, ours, known.mayReturn)) return [takeReturn(update, ours, known.story(ours.id))]
+  if (isEcho(update, ours, known.mayReturn)) return [applyEcho(update, ours, known.story(ours.id))]
   switch (update.status) {
     case 'firing':
-      return takeFiring(update, firing, last, nowMs)
+      return applyFiring(update, firing, last, nowMs)
     case 'resolved':
-      return takeResolved(update, firing, last, nowMs)
+      return applyResolved(update, firing, last, nowMs)
     case 'notice':
       if (last?.status === 'notice' && isSameNotice(update, last, known)) return []
       return [
@@ -39,7 +46,7 @@ export function takeUpdate(update: AlertUpdate, known: Known, nowMs: number): re
 }
 
 /** Detects a retry of a notice, which may arrive after a newer notice with the same fingerprint. */
-function isSameNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotified }: Known): boolean {
+function isSameNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotified }: KnownIncidents): boolean {
   return startsMs === last.startsMs || (startsMs < last.startsMs && wasNotified())
 }
 
@@ -47,42 +54,43 @@ function isSameNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotified }
  * The sources that report start times and whose resolutions can get lost, so that a later start means a new incident.
  * Local alerts arrive complete and in order, and other sources only repeat what they sent before.
  */
-const MAY_BEGIN_AGAIN: readonly AlertSource[] = ['alertmanager']
+const SOURCES_THAT_RESTART: readonly AlertSource[] = ['alertmanager']
 
 /** Handles an update with the status `firing`. */
-function takeFiring(
+function applyFiring(
   update: AlertUpdate,
   firing: Incident | undefined,
   last: Incident | undefined,
   nowMs: number,
 ): readonly IncidentStep[] {
-  if (firing === undefined) return [opened({ ...update, startsMs: beginAfter(last, update.startsMs) }, nowMs)]
-  if (update.startsMs <= firing.startsMs || !MAY_BEGIN_AGAIN.includes(update.source)) {
-    return [goesOn(firing, update, nowMs)]
+  if (firing === undefined)
+    return [openIncident({ ...update, startsMs: startAfterLastEnd(last, update.startsMs) }, nowMs)]
+  if (update.startsMs <= firing.startsMs || !SOURCES_THAT_RESTART.includes(update.source)) {
+    return [updateFiring(firing, update, nowMs)]
   }
   const endsMs = Math.max(firing.startsMs, Math.min(update.startsMs, nowMs))
-  const unnoticed = `Its end was not reported; it is firing again. ${overAfter(firing.startsMs, endsMs)}`
+  const unnoticed = `Its end was not reported; it is firing again. ${describeResolution(firing.startsMs, endsMs)}`
   return [
     {
       incident: { ...firing, status: 'resolved', endsMs, updatedMs: nowMs },
       lines: [{ kind: 'resolved', sentence: unnoticed }],
       events: ['resolved'],
     },
-    opened(update, nowMs),
+    openIncident(update, nowMs),
   ]
 }
 
 /** Handles the resolution of an unknown alert. Both its start and its end are sent, so that nothing is lost. */
-function openedAndOver(update: AlertUpdate, endsMs: number, nowMs: number): IncidentStep {
-  const { incident, lines, events } = opened(update, nowMs)
+function openAndResolve(update: AlertUpdate, endsMs: number, nowMs: number): IncidentStep {
+  const { incident, lines, events } = openIncident(update, nowMs)
   return {
     incident: { ...incident, status: 'resolved', endsMs },
-    lines: [...lines, { kind: 'resolved', sentence: overAfter(update.startsMs, endsMs) }],
+    lines: [...lines, { kind: 'resolved', sentence: describeResolution(update.startsMs, endsMs) }],
     events: [...events, 'resolved'],
   }
 }
 
-function opened(update: AlertUpdate, nowMs: number): IncidentStep {
+function openIncident(update: AlertUpdate, nowMs: number): IncidentStep {
   return {
     incident: newIncident(update, 'firing', nowMs),
     lines: [{ kind: 'fired', sentence: summaryOf(update) }],
@@ -94,13 +102,13 @@ function opened(update: AlertUpdate, nowMs: number): IncidentStep {
  * Returns the start time for a new incident. An Alertmanager that briefly lost an alert resends it with its old start
  * time. The start is then moved after the previous end, so that the new incident is not dropped as a duplicate.
  */
-function beginAfter(last: Incident | undefined, startsMs: number): number {
+function startAfterLastEnd(last: Incident | undefined, startsMs: number): number {
   const endedMs = last?.status === 'resolved' ? last.endsMs : undefined
   return endedMs !== undefined && startsMs <= endedMs ? endedMs + 1 : startsMs
 }
 
 /** Updates an incident that is already firing. Only an increase in severity triggers a new notification. */
-function goesOn(firing: Incident, update: AlertUpdate, nowMs: number): IncidentStep {
+function updateFiring(firing: Incident, update: AlertUpdate, nowMs: number): IncidentStep {
   const { severity, annotations, labels, link, extra } = update
   const incident: Incident = {
     ...firing,
@@ -113,19 +121,22 @@ function goesOn(firing: Incident, update: AlertUpdate, nowMs: number): IncidentS
     ...(extra === undefined ? {} : { extra }),
     updatedMs: nowMs,
   }
-  const louder = loudness(severity) - loudness(firing.severity)
+  const louder = severityRank(severity) - severityRank(firing.severity)
   if (louder === 0) return { incident, lines: [], events: [] }
   const change = `It was ${firing.severity} and is ${severity} now.`
   if (louder < 0) return { incident, lines: [{ kind: 'changed', sentence: change }], events: ['update'] }
   const { acknowledged, ...unacknowledged } = incident
-  const line: Line = { kind: 'escalated', sentence: `${change}${acknowledged === undefined ? '' : ` ${AGAIN}`}` }
+  const line: TimelineLine = {
+    kind: 'escalated',
+    sentence: `${change}${acknowledged === undefined ? '' : ` ${ACKNOWLEDGE_AGAIN_NOTE}`}`,
+  }
   return { incident: unacknowledged, lines: [line], events: ['escalated'] }
 }
 
-const AGAIN = 'It was acknowledged at a lower severity and must be acknowledged again.'
+const ACKNOWLEDGE_AGAIN_NOTE = 'It was acknowledged at a lower severity and must be acknowledged again.'
 
 /** Handles an update with the status `resolved`. */
-function takeResolved(
+function applyResolved(
   update: AlertUpdate,
   firing: Incident | undefined,
   last: Incident | undefined,
@@ -133,9 +144,9 @@ function takeResolved(
 ): readonly IncidentStep[] {
   const endsMs = Math.max(update.startsMs, update.endsMs ?? nowMs)
   if (firing === undefined) {
-    return isOldNews(update, endsMs, last) ? [] : [openedAndOver(update, endsMs, nowMs)]
+    return isDuplicateResolution(update, endsMs, last) ? [] : [openAndResolve(update, endsMs, nowMs)]
   }
-  if (isOfEarlier(update, endsMs, firing)) return []
+  if (belongsToEarlierIncident(update, endsMs, firing)) return []
   const over = Math.max(firing.startsMs, endsMs)
   const { annotations, link } = update
   return [
@@ -149,7 +160,7 @@ function takeResolved(
         ...(link === undefined ? {} : { link }),
         updatedMs: nowMs,
       },
-      lines: [{ kind: 'resolved', sentence: overAfter(firing.startsMs, over) }],
+      lines: [{ kind: 'resolved', sentence: describeResolution(firing.startsMs, over) }],
       events: ['resolved'],
     },
   ]
@@ -159,7 +170,7 @@ function takeResolved(
  * Detects a delayed resolution that belongs to an earlier incident. Local alerts always arrive in order, even if the
  * clock was changed.
  */
-function isOfEarlier({ source, startsMs }: AlertUpdate, endsMs: number, firing: Incident): boolean {
+function belongsToEarlierIncident({ source, startsMs }: AlertUpdate, endsMs: number, firing: Incident): boolean {
   if (source === 'own' || source === 'deadman') return false
   return startsMs < firing.startsMs && endsMs < firing.startsMs
 }
@@ -168,24 +179,24 @@ function isOfEarlier({ source, startsMs }: AlertUpdate, endsMs: number, firing: 
  * Detects a duplicate resolution, or one without its own start time. Sources that regularly report success send the
  * latter over and over.
  */
-function isOldNews(update: AlertUpdate, endsMs: number, last: Incident | undefined): boolean {
+function isDuplicateResolution(update: AlertUpdate, endsMs: number, last: Incident | undefined): boolean {
   if (last?.status !== 'resolved') return false
   return update.startsMs <= Math.max(last.startsMs, last.endsMs ?? 0) || endsMs <= update.startsMs
 }
 
-const RETURNED = 'It came back by Alertmanager.'
+const ECHO_NOTE = 'It came back by Alertmanager.'
 
 /**
  * Handles an alert that was forwarded to Alertmanager and came back through its webhook. This neither creates nor
  * changes an incident, because the watchdog is the authority on its state. The event is offered to the receivers again,
  * and is deduplicated for those that already have it.
  */
-export function takeReturn(update: AlertUpdate, own: Incident, story: readonly TimelineEntry[]): IncidentStep {
-  const noted = story.some(({ kind, sentence }) => kind === 'note' && sentence === RETURNED)
+export function applyEcho(update: AlertUpdate, own: Incident, story: readonly TimelineEntry[]): IncidentStep {
+  const noted = story.some(({ kind, sentence }) => kind === 'note' && sentence === ECHO_NOTE)
   const agrees = update.status === own.status && update.startsMs === own.startsMs
   return {
     incident: own,
-    lines: noted ? [] : [{ kind: 'note', sentence: RETURNED }],
+    lines: noted ? [] : [{ kind: 'note', sentence: ECHO_NOTE }],
     events: !agrees ? [] : update.status === 'resolved' ? ['resolved'] : ['firing'],
   }
 }
@@ -194,7 +205,7 @@ export function takeReturn(update: AlertUpdate, own: Incident, story: readonly T
  * Reports whether an update is the echo of a forwarded alert. If `mayReturn` is set, alerts from scripts and Proxmox
  * come back too. A resolution of such an echo only means that Alertmanager received no resend for a while.
  */
-function isReturn(update: AlertUpdate, known: Incident | undefined, mayReturn = false): known is Incident {
+function isEcho(update: AlertUpdate, known: Incident | undefined, mayReturn = false): known is Incident {
   if (known === undefined || update.source === known.source) return false
   if (known.source === 'own') return true
   const isSame = known.status === 'firing' || known.startsMs === update.startsMs
@@ -202,7 +213,7 @@ function isReturn(update: AlertUpdate, known: Incident | undefined, mayReturn = 
 }
 
 /** Adds a note to the timeline of each given incident, and triggers an edit of its messages. */
-export function takeNote(note: AlertNote, about: readonly Incident[]): readonly IncidentStep[] {
+export function applyNote(note: AlertNote, about: readonly Incident[]): readonly IncidentStep[] {
   return about.map((incident) => ({
     incident,
     lines: [{ kind: 'note', sentence: note.sentence }],

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { HOUR, MINUTE, SECOND } from '../../../../test/faces/clock.ts'
-import { calm, hostNow, POLICY } from '../../../../test/faces/situation.ts'
+import { healthySiteState, hostNow, POLICY } from '../../../../test/faces/situation.ts'
 import { Rig } from '../../../../test/own-alerts/rig.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 
@@ -126,7 +126,7 @@ describe('the order of updates', () => {
       'OutletMappingSuspect firing',
       'PowerDeviceIdentityMismatch firing',
     ])
-    const fresh = new Rig({ ...calm(), hosts: rig.state.hosts, alerts: {} })
+    const fresh = new Rig({ ...healthySiteState(), hosts: rig.state.hosts, alerts: {} })
     expect(fresh.restart().words).toEqual(['OutletMappingSuspect firing'])
   })
 })
@@ -190,7 +190,7 @@ describe('a site of many hosts', () => {
         },
       }),
     )
-    const rig = new Rig({ ...calm(), policy: { ...POLICY, hosts }, hostsNow: {} })
+    const rig = new Rig({ ...healthySiteState(), policy: { ...POLICY, hosts }, hostsNow: {} })
     const all = (verdict: 'up' | 'down') =>
       rig.change((draft) => {
         for (const { name } of hosts) draft.put('hostsNow', name, hostNow(name, verdict, verdict === 'up' ? 0 : 3))

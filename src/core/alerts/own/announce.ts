@@ -3,16 +3,16 @@ import { OWN_ALERTS } from '../../alert-catalog/table.ts'
 import type { AlertNote } from '../../alert-catalog/types.ts'
 import type { EventCode } from '../../codes.ts'
 import { append } from '../../long-lists.ts'
-import { OUTLET } from '../../power/arbiter.ts'
+import { OUTLET_PREFIX } from '../../power/arbiter.ts'
 import type { Draft } from '../../state/draft.ts'
 import { outletKey } from '../../state/features/power.ts'
 import { alertsIn } from '../../state/rows.ts'
 import type { Event, Input, State } from '../../state/types.ts'
-import { Sight } from './condition.ts'
+import { AlertContext } from './condition.ts'
 import { conditionOf } from './conditions.ts'
-import { partsOf } from './device-conditions.ts'
+import { splitOutletKey } from './device-conditions.ts'
 import { discover, discoverAll } from './discover.ts'
-import { lower, raise, type Steps, step } from './lifecycle.ts'
+import { type AlertTransitions, clearAlert, raise, step } from './lifecycle.ts'
 import { noticesOf } from './notices.ts'
 import { ORPHAN } from './operation-conditions.ts'
 import { isDisabled } from './update.ts'
@@ -23,17 +23,17 @@ import { isDisabled } from './update.ts'
  */
 export function announce(draft: Draft, before: State, input: Input): void {
   const isFreshStart = input.kind === 'started' || input.kind === 'configured'
-  const sight = new Sight(draft, before, isFreshStart)
-  if (input.kind === 'started') forgetProcess(sight)
-  if (input.kind === 'observed') observe(sight, input)
-  for (const event of draft.events) takeEvent(sight, event)
-  if (isFreshStart) discoverAll(sight)
-  else discover(sight)
+  const context = new AlertContext(draft, before, isFreshStart)
+  if (input.kind === 'started') clearPreviousProcessAlerts(context)
+  if (input.kind === 'observed') observe(context, input)
+  for (const event of draft.events) applyEvent(context, event)
+  if (isFreshStart) discoverAll(context)
+  else discover(context)
   // Collect the notes first, so that alerts that resolve in this decision still get theirs.
   const records = alertsIn(draft.state.alerts)
-  const notes = notesOf(sight, records)
-  const steps = stepAll(sight, records)
-  const notices = noticesOf(sight)
+  const notes = notesOf(context, records)
+  const steps = stepAll(context, records)
+  const notices = noticesOf(context)
   const { incoming } = draft
   // An alert must fire before it gets notes, and must get its notes before it resolves.
   if (steps !== undefined) append(incoming, steps.fired)
@@ -50,57 +50,61 @@ const PAIR_ALERTS = [
 ] as const
 
 /** Clears alerts whose cause was known only to the previous process. They are raised again if they still apply. */
-function forgetProcess(sight: Sight): void {
+function clearPreviousProcessAlerts(context: AlertContext): void {
   // A takeover uses the same input as a start, but the process has not changed.
-  const isTakeover = sight.state.roundNow.now?.pair !== undefined
-  for (const { name, subject } of alertsIn(sight.state.alerts)) {
+  const isTakeover = context.state.roundNow.now?.pair !== undefined
+  for (const { name, subject } of alertsIn(context.state.alerts)) {
     const isOrphan = name === 'ProxmoxOutletNotOn' && subject.startsWith(ORPHAN)
-    if (isOrphan) lower(sight, 'ProxmoxOutletNotOn', subject, '')
+    if (isOrphan) clearAlert(context, 'ProxmoxOutletNotOn', subject, '')
     if (isTakeover) continue
-    if (name === 'WatchdogConfigurationRefused' || name === 'WatchdogHttpUnavailable') lower(sight, name, '', '')
+    if (name === 'WatchdogConfigurationRefused' || name === 'WatchdogHttpUnavailable') clearAlert(context, name, '', '')
     // If `pair` was removed from the configuration, nothing else would ever resolve these alerts.
     const ofPair = PAIR_ALERTS.find((each) => each === name)
     if (ofPair !== undefined)
-      lower(sight, ofPair, subject, 'The problem has not recurred since the watchdog was restarted.')
+      clearAlert(context, ofPair, subject, 'The problem has not recurred since the watchdog was restarted.')
   }
 }
 
-function observe(sight: Sight, { name, subject, holds, sentence, labels }: Extract<Input, { kind: 'observed' }>): void {
-  if (OWN_ALERTS[name]?.kind !== 'observed' || isDisabled(sight, name)) return
-  if (holds) raise(sight, name, subject, sentence, labels)
-  else lower(sight, name, subject, sentence)
+function observe(
+  context: AlertContext,
+  { name, subject, holds, sentence, labels }: Extract<Input, { kind: 'observed' }>,
+): void {
+  if (OWN_ALERTS[name]?.kind !== 'observed' || isDisabled(context, name)) return
+  if (holds) raise(context, name, subject, sentence, labels)
+  else clearAlert(context, name, subject, sentence)
 }
 
 /** Raises and clears the alerts that depend on events and cannot be derived from the state. */
-function takeEvent(sight: Sight, { code, sentence, host, device, outlet }: Event): void {
+function applyEvent(context: AlertContext, { code, sentence, host, device, outlet }: Event): void {
   switch (code) {
     case 'cycle-failed':
-      if (host !== undefined && sight.host(host) !== undefined) raise(sight, 'ProxmoxPowerCycleFailed', host, sentence)
+      if (host !== undefined && context.host(host) !== undefined)
+        raise(context, 'ProxmoxPowerCycleFailed', host, sentence)
       return
     case 'breadcrumb-orphaned': {
       const key = device === undefined ? '' : outletKey({ device, outlet: outlet ?? '' })
-      return raise(sight, 'ProxmoxOutletNotOn', `${ORPHAN}${key}`, sentence)
+      return raise(context, 'ProxmoxOutletNotOn', `${ORPHAN}${key}`, sentence)
     }
     case 'configuration-refused':
-      return raise(sight, 'WatchdogConfigurationRefused', '', sentence)
+      return raise(context, 'WatchdogConfigurationRefused', '', sentence)
     case 'configuration-loaded':
-      return lower(sight, 'WatchdogConfigurationRefused', '', '')
+      return clearAlert(context, 'WatchdogConfigurationRefused', '', '')
     case 'http-unavailable':
-      return raise(sight, 'WatchdogHttpUnavailable', '', sentence)
+      return raise(context, 'WatchdogHttpUnavailable', '', sentence)
     case 'http-available':
-      return lower(sight, 'WatchdogHttpUnavailable', '', sentence)
+      return clearAlert(context, 'WatchdogHttpUnavailable', '', sentence)
   }
 }
 
-function stepAll(sight: Sight, records: readonly AlertRecord[]): Steps | undefined {
+function stepAll(context: AlertContext, records: readonly AlertRecord[]): AlertTransitions | undefined {
   if (records.length === 0) return undefined
-  const steps: Steps = { fired: [], ended: [] }
-  for (const record of records) step(sight, record, steps)
+  const steps: AlertTransitions = { fired: [], ended: [] }
+  for (const record of records) step(context, record, steps)
   return steps
 }
 
 /** The events that already have an alert of their own, and so need no timeline note. */
-const SAID_BY_ALERTS: ReadonlySet<EventCode> = new Set<EventCode>([
+const EVENTS_WITH_OWN_ALERT: ReadonlySet<EventCode> = new Set<EventCode>([
   'host-silent',
   'host-down',
   'host-wedged',
@@ -112,13 +116,13 @@ const SAID_BY_ALERTS: ReadonlySet<EventCode> = new Set<EventCode>([
 ])
 
 /** Turns events into timeline notes if their host or device has an active alert. */
-function notesOf({ draft }: Sight, records: readonly AlertRecord[]): AlertNote[] | undefined {
+function notesOf({ draft }: AlertContext, records: readonly AlertRecord[]): AlertNote[] | undefined {
   if (draft.events.length === 0 || records.length === 0) return undefined
-  let open: Open | undefined
+  let open: AlertingSubjects | undefined
   let notes: AlertNote[] | undefined
   for (const event of draft.events) {
-    if ((event.host === undefined && event.device === undefined) || SAID_BY_ALERTS.has(event.code)) continue
-    open ??= openOf(records)
+    if ((event.host === undefined && event.device === undefined) || EVENTS_WITH_OWN_ALERT.has(event.code)) continue
+    open ??= alertingSubjectsOf(records)
     const note = noteOf(event, open)
     if (note === undefined) continue
     notes ??= []
@@ -127,8 +131,11 @@ function notesOf({ draft }: Sight, records: readonly AlertRecord[]): AlertNote[]
   return notes
 }
 
-function noteOf(event: Event, open: Open): AlertNote | undefined {
-  const bare = event.host?.startsWith(OUTLET) === true ? partsOf(event.host.slice(OUTLET.length)).device : undefined
+function noteOf(event: Event, open: AlertingSubjects): AlertNote | undefined {
+  const bare =
+    event.host?.startsWith(OUTLET_PREFIX) === true
+      ? splitOutletKey(event.host.slice(OUTLET_PREFIX.length)).device
+      : undefined
   const host = bare === undefined ? event.host : undefined
   const device = bare ?? event.device
   const isOfHost = host !== undefined && open.hosts.has(host)
@@ -144,18 +151,19 @@ function noteOf(event: Event, open: Open): AlertNote | undefined {
   }
 }
 
-type Open = { readonly hosts: ReadonlySet<string>; readonly devices: ReadonlySet<string> }
+type AlertingSubjects = { readonly hosts: ReadonlySet<string>; readonly devices: ReadonlySet<string> }
 
 /** Returns the hosts and devices that have a pending or firing alert. */
-function openOf(records: readonly AlertRecord[]): Open {
+function alertingSubjectsOf(records: readonly AlertRecord[]): AlertingSubjects {
   const hosts = new Set<string>()
   const devices = new Set<string>()
   for (const { state, name, subject } of records) {
     if (state === 'quiet') continue
     const about = conditionOf(name)?.alert.about
     if (about === 'device') devices.add(subject)
-    else if (about === 'outlet') devices.add(partsOf(subject).device)
-    else if (about === 'target' && subject.startsWith(OUTLET)) devices.add(partsOf(subject.slice(OUTLET.length)).device)
+    else if (about === 'outlet') devices.add(splitOutletKey(subject).device)
+    else if (about === 'target' && subject.startsWith(OUTLET_PREFIX))
+      devices.add(splitOutletKey(subject.slice(OUTLET_PREFIX.length)).device)
     else if (about === 'host' || about === 'target') hosts.add(subject)
   }
   return { hosts, devices }

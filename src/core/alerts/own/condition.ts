@@ -1,7 +1,7 @@
-import type { AlertRecord, Judgement } from '../../alert-catalog/own-types.ts'
+import type { AlertRecord, ConditionResult } from '../../alert-catalog/own-types.ts'
 import { SHUT_DOWN_MS } from '../../cluster/clean-stops.ts'
-import { OUTLET, operationOn } from '../../power/arbiter.ts'
-import { isInHands } from '../../power/in-hands.ts'
+import { OUTLET_PREFIX, operationOn } from '../../power/arbiter.ts'
+import { isManagedElsewhere } from '../../power/in-hands.ts'
 import type { Draft } from '../../state/draft.ts'
 import type { Verdict } from '../../state/features/evidence.ts'
 import type { PowerOperation } from '../../state/features/power.ts'
@@ -19,23 +19,23 @@ export type Condition = {
    * Reports whether any state that could resolve the alert has changed. If not, a firing alert is not evaluated again.
    */
   isTouched(before: State, after: State, subject: string): boolean
-  judge(sight: Sight, subject: string, record: AlertRecord | undefined): Judgement
+  judge(context: AlertContext, subject: string, record: AlertRecord | undefined): ConditionResult
   /** Returns the one-line summary, which stays the same until the alert resolves. */
-  summary(sight: Sight, subject: string, record: AlertRecord): string
+  summary(context: AlertContext, subject: string, record: AlertRecord): string
   /** Describes why the alert fires and what is being done about it. */
-  why(sight: Sight, subject: string, record: AlertRecord): string
+  why(context: AlertContext, subject: string, record: AlertRecord): string
   /** Describes how the alert ended. */
-  end(sight: Sight, subject: string, record: AlertRecord): string
+  end(context: AlertContext, subject: string, record: AlertRecord): string
 }
 
 /**
  * The `isTouched` function for alerts that are raised and cleared explicitly, and so depend only on their own record.
  */
-export const byWord = (): boolean => false
+export const neverTouched = (): boolean => false
 
 /** Returns a display name such as `pve1`, or `outlet strip/3` for an outlet without a host. */
 export function nameOf(target: string): string {
-  return target.startsWith(OUTLET) ? `outlet ${target.slice(OUTLET.length)}` : target
+  return target.startsWith(OUTLET_PREFIX) ? `outlet ${target.slice(OUTLET_PREFIX.length)}` : target
 }
 
 /** Reports whether an alert has been raised explicitly and not yet cleared. */
@@ -43,7 +43,7 @@ export function isRaised(record: AlertRecord | undefined): boolean {
   return record?.raised?.holds === true
 }
 
-export function wordOf(record: AlertRecord): string {
+export function raisedDescriptionOf(record: AlertRecord): string {
   return record.raised?.sentence ?? ''
 }
 
@@ -51,7 +51,7 @@ export function wordOf(record: AlertRecord): string {
 const ALERT_OF_VERDICT = { down: 'ProxmoxHostDown', wedged: 'ProxmoxHostWedged', unknown: 'ProxmoxHostUnknown' }
 
 /** The context in which alerts are evaluated: the state before and after a decision. */
-export class Sight {
+export class AlertContext {
   readonly draft: Draft
   readonly before: State
   /** True after a start or reload, when earlier evaluations came from another process or another policy. */
@@ -79,7 +79,7 @@ export class Sight {
     return policyIndex(this.state.policy).host(name)
   }
 
-  saysDead(name: string, verdict: Verdict): string | undefined {
+  verdictAlertKey(name: string, verdict: Verdict): string | undefined {
     return verdict === 'up' || this.host(name) === undefined ? undefined : `${ALERT_OF_VERDICT[verdict]}/${name}`
   }
 
@@ -88,17 +88,17 @@ export class Sight {
   }
 
   /** Reports whether the host is in maintenance, being updated, or switched off on request. */
-  isInHands(host: HostPolicy): boolean {
-    return isInHands(this.state, host)
+  isOutOfService(host: HostPolicy): boolean {
+    return isManagedElsewhere(this.state, host)
   }
 
   /** Reports whether the watchdog caused the host to be down: a power operation has cut its power, or it is booting. */
-  isDownByUs(host: HostPolicy): boolean {
+  isDownByWatchdog(host: HostPolicy): boolean {
     return this.#isBooting(host) || this.#isSwitched(host)
   }
 
   /** Reports whether the cluster or the journal shows that the host was recently rebooted or shut down cleanly. */
-  isStoppedInOrder(host: HostPolicy): boolean {
+  wasStoppedCleanly(host: HostPolicy): boolean {
     const stop = feedsOf(this.state).peers[host.cluster]?.cleanStops[host.name]
     if (stop === undefined) return false
     return this.sinceMs(stop.at) < (stop.kind === 'rebooting' ? host.bootGraceMs : SHUT_DOWN_MS)
@@ -113,7 +113,8 @@ export class Sight {
 
   #isSwitched(host: HostPolicy): boolean {
     return operationsIn(this.state.intents).some(
-      (operation) => operation.barrier !== 'checking' && (operation.target === host.name || switches(operation, host)),
+      (operation) =>
+        operation.barrier !== 'checking' && (operation.target === host.name || switchesOutletOf(operation, host)),
     )
   }
 
@@ -123,7 +124,7 @@ export class Sight {
   }
 }
 
-function switches(operation: PowerOperation, host: HostPolicy): boolean {
+function switchesOutletOf(operation: PowerOperation, host: HostPolicy): boolean {
   return operation.legs.some(({ ref }) =>
     host.levels.some((level) => level.some(({ device, outlet }) => device === ref.device && outlet === ref.outlet)),
   )

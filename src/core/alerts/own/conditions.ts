@@ -1,4 +1,4 @@
-import type { OwnAlert } from '../../alert-catalog/own-types.ts'
+import type { AlertDefinition } from '../../alert-catalog/own-types.ts'
 import { type ConditionName, OWN_ALERTS } from '../../alert-catalog/table.ts'
 import type { Condition } from './condition.ts'
 import { deviceConditions } from './device-conditions.ts'
@@ -9,7 +9,7 @@ import { observedConditions, siteConditions } from './site-conditions.ts'
 import { updateConditions } from './update-conditions.ts'
 import { upsConditions } from './ups-conditions.ts'
 
-const ALL: Record<ConditionName, Condition> = {
+const ALL_CONDITIONS: Record<ConditionName, Condition> = {
   ...hostConditions,
   ProxmoxHostUnmatched: hostUnmatched,
   ...operationConditions,
@@ -20,14 +20,18 @@ const ALL: Record<ConditionName, Condition> = {
   ...observedConditions,
 }
 
-export type Known = { readonly name: ConditionName; readonly alert: OwnAlert; readonly condition: Condition }
+export type RegisteredCondition = {
+  readonly name: ConditionName
+  readonly alert: AlertDefinition
+  readonly condition: Condition
+}
 
-const known = new Map<string, Known>()
-for (const [name, condition] of Object.entries(ALL) as [ConditionName, Condition][]) {
-  known.set(name, { name, alert: OWN_ALERTS[name], condition })
+const conditionsByName = new Map<string, RegisteredCondition>()
+for (const [name, condition] of Object.entries(ALL_CONDITIONS) as [ConditionName, Condition][]) {
+  conditionsByName.set(name, { name, alert: OWN_ALERTS[name], condition })
 }
 
 /** Looks up an alert by name. Returns undefined for names that only another version knows. */
-export function conditionOf(name: string): Known | undefined {
-  return known.get(name)
+export function conditionOf(name: string): RegisteredCondition | undefined {
+  return conditionsByName.get(name)
 }

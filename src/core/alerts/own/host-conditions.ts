@@ -1,17 +1,17 @@
-import type { AlertRecord, Judgement } from '../../alert-catalog/own-types.ts'
+import type { AlertRecord, ConditionResult } from '../../alert-catalog/own-types.ts'
 import type { ConditionName } from '../../alert-catalog/table.ts'
 import { describe } from '../../evidence/observe.ts'
-import { count, spell } from '../../phrase.ts'
-import { type OutletDoubt, outletDoubts, remedyFor } from '../../power/outlet-doubts.ts'
+import { count, durationText } from '../../phrase.ts'
+import { type OutletConflict, outletConflicts, remedyFor } from '../../power/outlet-doubts.ts'
 import { cyclesNote, whyNotCycled } from '../../recovery/recover.ts'
 import { modeOf } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import type { HostNow } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
-import type { Sight } from './condition.ts'
-import { type Condition, isRaised, wordOf } from './condition.ts'
+import type { AlertContext } from './condition.ts'
+import { type Condition, isRaised, raisedDescriptionOf } from './condition.ts'
 
-type OfHosts = Extract<
+type HostAlertName = Extract<
   ConditionName,
   | 'ProxmoxHostDown'
   | 'ProxmoxHostWedged'
@@ -25,154 +25,159 @@ type OfHosts = Extract<
   | 'OutletMissing'
 >
 
-type Touched = Condition['isTouched']
-const byHands: Touched = (before, after) =>
+type ChangeDetector = Condition['isTouched']
+const controlChanged: ChangeDetector = (before, after) =>
   before.claims !== after.claims || before.outlets !== after.outlets || before.powerOutages !== after.powerOutages
-const byRecord: Touched = (before, after, host) => before.hosts[host] !== after.hosts[host]
+const recordChanged: ChangeDetector = (before, after, host) => before.hosts[host] !== after.hosts[host]
 /** Detects changes to a host's health, or to the requests and outages that take control of it. */
-const byLife: Touched = (before, after, host) =>
-  before.hostsNow[host] !== after.hostsNow[host] || byHands(before, after, host)
+const healthChanged: ChangeDetector = (before, after, host) =>
+  before.hostsNow[host] !== after.hostsNow[host] || controlChanged(before, after, host)
 /** Detects the same changes, but ignores probe rounds that leave the host with the given verdict. */
-const byLifeUnless =
-  (verdict: HostNow['verdict']): Touched =>
+const healthChangedFrom =
+  (verdict: HostNow['verdict']): ChangeDetector =>
   (before, after, host) =>
-    (after.hostsNow[host]?.verdict === verdict ? byHands : byLife)(before, after, host)
+    (after.hostsNow[host]?.verdict === verdict ? controlChanged : healthChanged)(before, after, host)
 
 const SEEN_ONLY_BY_PEERS = 'is not responding to probes, but the other nodes still see it as a member of the cluster'
 
-export const hostConditions: Record<OfHosts, Condition> = {
+export const hostConditions: Record<HostAlertName, Condition> = {
   ProxmoxHostDown: {
-    isTouched: byLifeUnless('down'),
-    judge: ofHost((sight, host, now) => {
+    isTouched: healthChangedFrom('down'),
+    judge: forUnhealthyHost((context, host, now) => {
       if (now?.verdict === 'wedged') return 'over'
       if (now?.verdict !== 'down') return 'unsure'
-      return sight.isDownByUs(host) || sight.isStoppedInOrder(host) ? 'unsure' : 'holds'
+      return context.isDownByWatchdog(host) || context.wasStoppedCleanly(host) ? 'unsure' : 'holds'
     }),
-    summary: (_sight, host) => `${host} is down`,
-    why(sight, host) {
-      const { now } = seen(sight, host)
-      return `No reply in ${count(now?.failures ?? 0, 'round')} (${answers(now)}). ${whatIsDone(sight, host)}`.trim()
+    summary: (_context, host) => `${host} is down`,
+    why(context, host) {
+      const { now } = hostStateOf(context, host)
+      return `No reply in ${count(now?.failures ?? 0, 'round')} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()
     },
-    end(sight, host, record) {
-      const { now } = seen(sight, host)
+    end(context, host, record) {
+      const { now } = hostStateOf(context, host)
       if (now?.verdict === 'wedged') {
         if (now.contradictedSince !== undefined) return `${host} is wedged now: it ${SEEN_ONLY_BY_PEERS}.`
         return `${host} is wedged now: its kernel responds again, but its services do not.`
       }
-      return `${host} answers again after ${lasted(sight, record)}${cyclesNote(sight.state, host)}.`
+      return `${host} answers again after ${formatDowntime(context, record)}${cyclesNote(context.state, host)}.`
     },
   },
   ProxmoxHostWedged: {
-    isTouched: byLifeUnless('wedged'),
-    judge: ofHost((sight, host, now) => {
+    isTouched: healthChangedFrom('wedged'),
+    judge: forUnhealthyHost((context, host, now) => {
       if (now?.verdict === 'down') return 'over'
       if (now?.verdict !== 'wedged') return 'unsure'
-      return sight.isDownByUs(host) ? 'unsure' : 'holds'
+      return context.isDownByWatchdog(host) ? 'unsure' : 'holds'
     }),
-    summary: (_sight, host) => `${host} is wedged`,
-    why(sight, host) {
-      const { now } = seen(sight, host)
+    summary: (_context, host) => `${host} is wedged`,
+    why(context, host) {
+      const { now } = hostStateOf(context, host)
       const signs =
         now?.contradictedSince === undefined
           ? 'Its kernel responds, but its services do not'
           : `It ${SEEN_ONLY_BY_PEERS}`
-      return `${signs} (${answers(now)}). ${whatIsDone(sight, host)}`.trim()
+      return `${signs} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()
     },
-    end(sight, host, record) {
-      if (seen(sight, host).now?.verdict === 'down')
+    end(context, host, record) {
+      if (hostStateOf(context, host).now?.verdict === 'down')
         return `${host} is down now: its kernel has stopped responding too.`
-      return `${host} is healthy again after ${lasted(sight, record)}${cyclesNote(sight.state, host)}.`
+      return `${host} is healthy again after ${formatDowntime(context, record)}${cyclesNote(context.state, host)}.`
     },
   },
   ProxmoxHostUnknown: {
-    isTouched: byLife,
-    judge: ofHost((sight, _host, now) => {
+    isTouched: healthChanged,
+    judge: forUnhealthyHost((context, _host, now) => {
       if (now === undefined) return 'unsure'
       if (now.verdict !== 'unknown') return 'over'
-      return now.unknownRounds >= sight.state.policy.failureThreshold ? 'holds' : 'unsure'
+      return now.unknownRounds >= context.state.policy.failureThreshold ? 'holds' : 'unsure'
     }),
-    summary: (_sight, host) => `The state of ${host} is unknown`,
-    why: (sight, host) =>
-      `Its probes have been inconclusive for ${count(seen(sight, host).now?.unknownRounds ?? 0, 'round')} (${answers(seen(sight, host).now)}). It is not power-cycled meanwhile.`,
-    end: (sight, host) =>
-      `Its probes are conclusive again: ${host} is ${seen(sight, host).now?.verdict ?? 'being watched'}.`,
+    summary: (_context, host) => `The state of ${host} is unknown`,
+    why: (context, host) =>
+      `Its probes have been inconclusive for ${count(hostStateOf(context, host).now?.unknownRounds ?? 0, 'round')} (${describeProbeResults(hostStateOf(context, host).now)}). It is not power-cycled meanwhile.`,
+    end: (context, host) =>
+      `Its probes are conclusive again: ${host} is ${hostStateOf(context, host).now?.verdict ?? 'being watched'}.`,
   },
   ProxmoxPowerCycleFailed: {
-    isTouched: (before, after, host) => before.intents !== after.intents || byLife(before, after, host),
-    judge: ofHost((sight, host, _now, record) => {
+    isTouched: (before, after, host) => before.intents !== after.intents || healthChanged(before, after, host),
+    judge: forUnhealthyHost((context, host, _now, record) => {
       if (!isRaised(record)) return 'over'
-      const operation = sight.operationFor(host.name)
+      const operation = context.operationFor(host.name)
       return operation !== undefined && operation.barrier !== 'checking' ? 'over' : 'holds'
     }),
-    summary: (_sight, host) => `The power cycle of ${host} failed`,
-    why: (_sight, _host, record) => wordOf(record),
-    end: (sight, host) =>
-      seen(sight, host).now?.verdict === 'up' ? `${host} answers again.` : `${host} is being power-cycled once more.`,
+    summary: (_context, host) => `The power cycle of ${host} failed`,
+    why: (_context, _host, record) => raisedDescriptionOf(record),
+    end: (context, host) =>
+      hostStateOf(context, host).now?.verdict === 'up'
+        ? `${host} answers again.`
+        : `${host} is being power-cycled once more.`,
   },
   ProxmoxMaxPowerCycles: {
-    isTouched: (before, after, host) => byRecord(before, after, host) || byHands(before, after, host),
+    isTouched: (before, after, host) => recordChanged(before, after, host) || controlChanged(before, after, host),
     // A reply does not prove that the host is healthy, so the alert lasts until the lockout is cleared.
-    judge: ofLiveHost((sight, host) => (sight.state.hosts[host.name]?.lockout === undefined ? 'over' : 'holds')),
-    summary: (_sight, host) => `Power cycles do not help ${host}: the watchdog has stopped trying`,
-    why: (sight, host) =>
-      `${seen(sight, host).record?.lockout?.sentence ?? ''} When the host is fixed, run proxmox-watchdog lockout clear ${host}.`.trim(),
-    end: (_sight, host) => `The lockout of ${host} is cleared: it may be power-cycled again.`,
+    judge: forHostInService((context, host) =>
+      context.state.hosts[host.name]?.lockout === undefined ? 'over' : 'holds',
+    ),
+    summary: (_context, host) => `Power cycles do not help ${host}: the watchdog has stopped trying`,
+    why: (context, host) =>
+      `${hostStateOf(context, host).record?.lockout?.sentence ?? ''} When the host is fixed, run proxmox-watchdog lockout clear ${host}.`.trim(),
+    end: (_context, host) => `The lockout of ${host} is cleared: it may be power-cycled again.`,
   },
   ProxmoxRecoveryHeld: {
-    isTouched: byLife,
-    judge: ofHost((_sight, _host, now) => {
+    isTouched: healthChanged,
+    judge: forUnhealthyHost((_context, _host, now) => {
       if (now === undefined || now.verdict === 'unknown') return 'unsure'
       if (now.refusedSince === undefined) return 'over'
       // After a restart the hold timer starts over. Keep the alert unchanged until the timer expires again.
       return now.heldTold === true ? 'holds' : 'unsure'
     }),
-    summary: (_sight, host) => `${host} is dead, and its recovery is blocked`,
-    why(sight, host) {
-      const { now } = seen(sight, host)
-      const since = now?.refusedSince === undefined ? '' : `Blocked for ${spell(sight.sinceMs(now.refusedSince))}: `
-      return `${since}${whyNot(now)}`
+    summary: (_context, host) => `${host} is dead, and its recovery is blocked`,
+    why(context, host) {
+      const { now } = hostStateOf(context, host)
+      const since =
+        now?.refusedSince === undefined ? '' : `Blocked for ${durationText(context.sinceMs(now.refusedSince))}: `
+      return `${since}${describeRefusals(now)}`
     },
-    end(sight, host) {
-      if (seen(sight, host).now?.verdict === 'up') return `${host} answers again.`
-      if (sight.operationFor(host) !== undefined)
+    end(context, host) {
+      if (hostStateOf(context, host).now?.verdict === 'up') return `${host} answers again.`
+      if (context.operationFor(host) !== undefined)
         return `The recovery of ${host} is no longer blocked: it is being power-cycled.`
       return `The recovery of ${host} is no longer blocked.`
     },
   },
   ProxmoxWouldPowerCycle: {
     isTouched: (before, after, host) =>
-      before.meta !== after.meta || byRecord(before, after, host) || byLife(before, after, host),
-    judge: ofHost((sight, host, now) => {
-      if (modeOf(sight.state) === 'act') return 'over'
-      const wouldCycles = sight.state.hosts[host.name]?.outage?.wouldCycles ?? 0
+      before.meta !== after.meta || recordChanged(before, after, host) || healthChanged(before, after, host),
+    judge: forUnhealthyHost((context, host, now) => {
+      if (modeOf(context.state) === 'act') return 'over'
+      const wouldCycles = context.state.hosts[host.name]?.outage?.wouldCycles ?? 0
       if (wouldCycles === 0) return 'over'
       return now === undefined || now.verdict === 'unknown' ? 'unsure' : 'holds'
     }),
-    summary: (_sight, host) => `DRY RUN: ${host} would be power-cycled`,
-    why: (sight, host) =>
-      `${host} is ${seen(sight, host).now?.verdict ?? 'down'}, and only dry-run mode prevents a power cycle. Nothing was switched.`,
-    end: (sight, host) =>
-      seen(sight, host).now?.verdict === 'up'
+    summary: (_context, host) => `DRY RUN: ${host} would be power-cycled`,
+    why: (context, host) =>
+      `${host} is ${hostStateOf(context, host).now?.verdict ?? 'down'}, and only dry-run mode prevents a power cycle. Nothing was switched.`,
+    end: (context, host) =>
+      hostStateOf(context, host).now?.verdict === 'up'
         ? `${host} answers again.`
         : `${host} would not be power-cycled any more.`,
   },
   OutletMappingSuspect: {
-    isTouched: byRecord,
-    judge: (sight, host) => {
-      if (sight.host(host) === undefined) return 'ended'
-      return sight.state.hosts[host]?.mappingSuspect === undefined ? 'over' : 'holds'
+    isTouched: recordChanged,
+    judge: (context, host) => {
+      if (context.host(host) === undefined) return 'ended'
+      return context.state.hosts[host]?.mappingSuspect === undefined ? 'over' : 'holds'
     },
-    summary: (_sight, host) => `${host} may be mapped to the wrong outlet`,
-    why: (sight, host) =>
-      `${seen(sight, host).record?.mappingSuspect?.sentence ?? ''} ${host} is not power-cycled until you run proxmox-watchdog outlets verify ${host}.`.trim(),
-    end: (_sight, host) => `The outlet of ${host} is trusted again.`,
+    summary: (_context, host) => `${host} may be mapped to the wrong outlet`,
+    why: (context, host) =>
+      `${hostStateOf(context, host).record?.mappingSuspect?.sentence ?? ''} ${host} is not power-cycled until you run proxmox-watchdog outlets verify ${host}.`.trim(),
+    end: (_context, host) => `The outlet of ${host} is trusted again.`,
   },
-  OutletNameMismatch: byDevice(
+  OutletNameMismatch: outletMismatchCondition(
     'outlet-name-mismatch',
     (host) => `The outlet of ${host} has another name on the device`,
     (host) => `The name of the outlet no longer blocks the recovery of ${host}.`,
   ),
-  OutletMissing: byDevice(
+  OutletMissing: outletMismatchCondition(
     'outlet-missing',
     (host) => `The outlet of ${host} does not exist`,
     (host) => `The configured outlet of ${host} exists.`,
@@ -180,68 +185,75 @@ export const hostConditions: Record<OfHosts, Condition> = {
 }
 
 /** Builds a condition for a mismatch between the configured outlets and those that the device reports. */
-function byDevice(
-  code: OutletDoubt['code'],
+function outletMismatchCondition(
+  code: OutletConflict['code'],
   summary: (host: string) => string,
   end: (host: string) => string,
 ): Condition {
-  const doubtOf = (sight: Sight, name: string) => {
-    const host = sight.host(name)
-    return host === undefined ? undefined : outletDoubts(sight.state, host).find((doubt) => doubt.code === code)
+  const doubtOf = (context: AlertContext, name: string) => {
+    const host = context.host(name)
+    return host === undefined ? undefined : outletConflicts(context.state, host).find((doubt) => doubt.code === code)
   }
   return {
-    isTouched: (before, after, host) => before.pins !== after.pins || byRecord(before, after, host),
-    judge(sight, host) {
-      if (sight.host(host) === undefined) return 'ended'
-      return doubtOf(sight, host) === undefined ? 'over' : 'holds'
+    isTouched: (before, after, host) => before.pins !== after.pins || recordChanged(before, after, host),
+    judge(context, host) {
+      if (context.host(host) === undefined) return 'ended'
+      return doubtOf(context, host) === undefined ? 'over' : 'holds'
     },
-    summary: (_sight, host) => summary(host),
-    why: (sight, host) => `${doubtOf(sight, host)?.sentence ?? ''} ${remedyFor(code, host)}`.trim(),
-    end: (_sight, host) => end(host),
+    summary: (_context, host) => summary(host),
+    why: (context, host) => `${doubtOf(context, host)?.sentence ?? ''} ${remedyFor(code, host)}`.trim(),
+    end: (_context, host) => end(host),
   }
 }
 
 /** Wraps a check so that the alert ends if the host is taken out of service on purpose or is no longer configured. */
-function ofLiveHost(judge: (sight: Sight, host: HostPolicy, record: AlertRecord | undefined) => Judgement) {
-  return (sight: Sight, name: string, record: AlertRecord | undefined): Judgement => {
-    const host = sight.host(name)
+function forHostInService(
+  judge: (context: AlertContext, host: HostPolicy, record: AlertRecord | undefined) => ConditionResult,
+) {
+  return (context: AlertContext, name: string, record: AlertRecord | undefined): ConditionResult => {
+    const host = context.host(name)
     if (host === undefined) return 'ended'
-    return sight.isInHands(host) ? 'ended' : judge(sight, host, record)
+    return context.isOutOfService(host) ? 'ended' : judge(context, host, record)
   }
 }
 
 /** Wraps a check in the same way, and also treats the condition as over if the host is up. */
-function ofHost(
-  judge: (sight: Sight, host: HostPolicy, now: HostNow | undefined, record: AlertRecord | undefined) => Judgement,
+function forUnhealthyHost(
+  judge: (
+    context: AlertContext,
+    host: HostPolicy,
+    now: HostNow | undefined,
+    record: AlertRecord | undefined,
+  ) => ConditionResult,
 ) {
-  return ofLiveHost((sight, host, record) => {
-    const now = sight.state.hostsNow[host.name]
-    return now?.verdict === 'up' ? 'over' : judge(sight, host, now, record)
+  return forHostInService((context, host, record) => {
+    const now = context.state.hostsNow[host.name]
+    return now?.verdict === 'up' ? 'over' : judge(context, host, now, record)
   })
 }
 
-function seen({ state }: Sight, host: string) {
+function hostStateOf({ state }: AlertContext, host: string) {
   return { now: state.hostsNow[host], record: state.hosts[host] }
 }
 
-function answers(now: HostNow | undefined): string {
+function describeProbeResults(now: HostNow | undefined): string {
   return describe(Object.values(now?.latest ?? {}))
 }
 
-function whatIsDone(sight: Sight, host: string): string {
-  const operation = sight.operationFor(host)
+function describeRecovery(context: AlertContext, host: string): string {
+  const operation = context.operationFor(host)
   if (operation?.barrier === 'checking')
     return 'A power cycle is planned; the host is probed once more before power is cut.'
   if (operation !== undefined) return 'A power cycle is under way.'
-  const why = whyNot(seen(sight, host).now)
+  const why = describeRefusals(hostStateOf(context, host).now)
   return why === '' ? '' : `It is not power-cycled now: ${why}`
 }
 
-function whyNot(now: HostNow | undefined): string {
+function describeRefusals(now: HostNow | undefined): string {
   return now === undefined ? '' : whyNotCycled(now.refusals, now)
 }
 
 /** Formats the time from firing until the problem ended, excluding the delay before the alert resolves. */
-function lasted({ now }: Sight, { since, overSince }: AlertRecord): string {
-  return spell(elapsedMs(since, overSince ?? now))
+function formatDowntime({ now }: AlertContext, { since, overSince }: AlertRecord): string {
+  return durationText(elapsedMs(since, overSince ?? now))
 }

@@ -8,16 +8,16 @@ const ANNOUNCED_WITHIN_MS = 60_000
 
 export const hostUnmatched: Condition = {
   isTouched: (before, after) => before.feeds !== after.feeds || feedsOf(after).peersAsked === undefined,
-  judge(sight, host) {
-    const { state, now } = sight
-    if (sight.host(host) === undefined) return 'ended'
+  judge(context, host) {
+    const { state, now } = context
+    if (context.host(host) === undefined) return 'ended'
     if (whyUnmatched(state, host) !== undefined) return 'holds'
     // After a restart the alert must not resolve merely because the clusters have not been read yet.
     const { peers, peersConfigured, peersAsked } = feedsOf(state)
     const isEarly = peersAsked === undefined && sinceStartMs(state, now) < ANNOUNCED_WITHIN_MS
     return isEarly || peersConfigured.some((cluster) => peers[cluster] === undefined) ? 'unsure' : 'over'
   },
-  summary: (_sight, host) => `${host} is not matched to a Proxmox node`,
+  summary: (_context, host) => `${host} is not matched to a Proxmox node`,
   why: ({ state }, host) => `${whyUnmatched(state, host)} Until then it is not power-cycled automatically.`,
   end({ state }, host) {
     const isNode = Object.values(feedsOf(state).peers).some(({ nodes }) => nodes?.includes(host))

@@ -1,15 +1,15 @@
 import { type NoticeName, OWN_ALERTS } from '../../alert-catalog/table.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
 import type { EventCode } from '../../codes.ts'
-import { outletsAre } from '../../power/arbiter.ts'
+import { outletSubjectPhrase } from '../../power/arbiter.ts'
 import { hostsOn, outletOf } from '../../power/outlets.ts'
 import type { PowerOperation } from '../../state/features/power.ts'
 import { operationsIn } from '../../state/rows.ts'
 import type { Event } from '../../state/types.ts'
-import type { Sight } from './condition.ts'
+import type { AlertContext } from './condition.ts'
 import { nameOf } from './condition.ts'
-import { partsOf } from './device-conditions.ts'
-import { hasCut } from './operation-conditions.ts'
+import { splitOutletKey } from './device-conditions.ts'
+import { hasCommittedOff } from './operation-conditions.ts'
 import { isDisabled, labelsOf, notice } from './update.ts'
 
 /** The notice that is sent for each event code. */
@@ -56,22 +56,22 @@ const NOTICE_OF: Partial<Record<EventCode, NoticeName>> = {
 }
 
 /** Returns the notices for the one-time events in this decision, including each power switch and its reason. */
-export function noticesOf(sight: Sight): AlertUpdate[] | undefined {
-  const { before } = sight
-  const { intents: operations, outlets } = sight.state
-  if (sight.draft.events.length === 0 && operations === before.intents && outlets === before.outlets) return undefined
+export function noticesOf(context: AlertContext): AlertUpdate[] | undefined {
+  const { before } = context
+  const { intents: operations, outlets } = context.state
+  if (context.draft.events.length === 0 && operations === before.intents && outlets === before.outlets) return undefined
   const notices: AlertUpdate[] = []
-  for (const event of sight.draft.events) {
+  for (const event of context.draft.events) {
     const name = NOTICE_OF[event.code]
-    if (name !== undefined && isNews(sight, event))
-      add(sight, notices, name, subjectOf(event), sentenceOf(sight, event), event.code, severityOf(event))
+    if (name !== undefined && needsNotice(context, event))
+      add(context, notices, name, subjectOf(event), sentenceOf(context, event), event.code, severityOf(event))
   }
   for (const operation of operationsIn(operations)) {
     if (turnsOff(operation) && !turnsOff(before.intents[operation.id])) {
-      add(sight, notices, 'ProxmoxSwitchedOff', operation.target, whyOff(sight, operation), 'switched-off')
+      add(context, notices, 'ProxmoxSwitchedOff', operation.target, whyOff(context, operation), 'switched-off')
     }
   }
-  if (outlets !== before.outlets) addPersons(sight, notices)
+  if (outlets !== before.outlets) addManualSwitchNotices(context, notices)
   return notices
 }
 
@@ -79,21 +79,21 @@ export function noticesOf(sight: Sight): AlertUpdate[] | undefined {
  * Reports whether an event needs a notice. The end of a power cycle is reported by the cycle's own alert, unless the
  * operation was restored from a breadcrumb and so never had one.
  */
-function isNews(sight: Sight, { code, intent: id }: Event): boolean {
-  if (code === 'watchdog-late' || code === 'watchdog-suspended') return takesTurn(sight, code)
+function needsNotice(context: AlertContext, { code, intent: id }: Event): boolean {
+  if (code === 'watchdog-late' || code === 'watchdog-suspended') return passesRateLimit(context, code)
   if (code !== 'switched-on' && code !== 'cycle-done') return true
-  const operation = id === undefined ? undefined : sight.before.intents[id]
+  const operation = id === undefined ? undefined : context.before.intents[id]
   return operation?.kind !== 'cycle' || operation.claim.id.startsWith('breadcrumb:')
 }
 
 /** Rate-limits a recurring notice. The time of the last report is stored as a quiet alert record. */
-function takesTurn(sight: Sight, code: EventCode): boolean {
+function passesRateLimit(context: AlertContext, code: EventCode): boolean {
   const key = `WatchdogLate/${code}`
-  const last = sight.state.alerts[key]?.resolvedAt?.at(-1)
-  if (last !== undefined && sight.sinceMs(last) < OWN_ALERTS.WatchdogLate.keepFiringMs) return false
-  const { now } = sight
+  const last = context.state.alerts[key]?.resolvedAt?.at(-1)
+  if (last !== undefined && context.sinceMs(last) < OWN_ALERTS.WatchdogLate.keepFiringMs) return false
+  const { now } = context
   const row = { key, name: 'WatchdogLate', subject: code, state: 'quiet', since: now, resolvedAt: [now] } as const
-  sight.draft.put('alerts', key, row)
+  context.draft.put('alerts', key, row)
   return true
 }
 
@@ -108,38 +108,38 @@ function subjectOf({ code, host, device, outlet, guest }: Event): string {
 }
 
 /** Returns the event's message, and appends the reason of the power operation if the message lacks it. */
-function sentenceOf({ before }: Sight, { code, intent: id, sentence }: Event): string {
+function sentenceOf({ before }: AlertContext, { code, intent: id, sentence }: Event): string {
   const operation = code === 'switched-on' && id !== undefined ? before.intents[id] : undefined
   return operation === undefined ? sentence : `${sentence} Reason: ${operation.reason}.`
 }
 
 function turnsOff(operation: PowerOperation | undefined): boolean {
-  return operation !== undefined && operation.kind === 'off' && hasCut(operation)
+  return operation !== undefined && operation.kind === 'off' && hasCommittedOff(operation)
 }
 
-function whyOff({ state }: Sight, operation: PowerOperation): string {
+function whyOff({ state }: AlertContext, operation: PowerOperation): string {
   const by = state.claims[operation.claim.id]?.by ?? operation.purpose
-  return `${outletsAre(operation)} being turned off at the request of ${by}: ${operation.reason}.`
+  return `${outletSubjectPhrase(operation)} being turned off at the request of ${by}: ${operation.reason}.`
 }
 
 /** Adds notices for outlets that were turned off manually. Outlets that are not configured are ignored. */
-function addPersons(sight: Sight, notices: AlertUpdate[]): void {
-  const { before } = sight
-  for (const { collection, key } of sight.draft.changes) {
+function addManualSwitchNotices(context: AlertContext, notices: AlertUpdate[]): void {
+  const { before } = context
+  for (const { collection, key } of context.draft.changes) {
     if (collection !== 'outlets' || before.outlets[key]?.personOffSince !== undefined) continue
-    if (sight.state.outlets[key]?.personOffSince === undefined) continue
-    const host = hostsOn(sight.state, partsOf(key))[0]?.name
-    if (host === undefined && outletOf(sight.state, partsOf(key)) === undefined) continue
+    if (context.state.outlets[key]?.personOffSince === undefined) continue
+    const host = hostsOn(context.state, splitOutletKey(key))[0]?.name
+    if (host === undefined && outletOf(context.state, splitOutletKey(key)) === undefined) continue
     // The OutletTripped alert reports this case.
-    if (sight.state.outlets[key]?.tripped !== undefined) continue
+    if (context.state.outlets[key]?.tripped !== undefined) continue
     const of = host === undefined ? '' : ` of ${host}`
     const why = `Outlet ${key}${of} was turned off by someone else: the watchdog leaves it off.`
-    add(sight, notices, 'OutletSwitchedByPerson', key, why, 'person-switched-off')
+    add(context, notices, 'OutletSwitchedByPerson', key, why, 'person-switched-off')
   }
 }
 
 function add(
-  sight: Sight,
+  context: AlertContext,
   notices: AlertUpdate[],
   name: NoticeName,
   subject: string,
@@ -147,25 +147,25 @@ function add(
   code: EventCode,
   severity: Labels = {},
 ): void {
-  if (isDisabled(sight, name)) return
-  const labels = withHost(sight, name, subject, { ...labelsOf(sight, name, subject), ...severity })
-  let atMs = Math.round(sight.now.wallMs)
+  if (isDisabled(context, name)) return
+  const labels = withHost(context, name, subject, { ...labelsOf(context, name, subject), ...severity })
+  let atMs = Math.round(context.now.wallMs)
   const made = notice(labels, SUMMARIES[name](subject, sentence, code), sentence, atMs)
   // Notices with the same fingerprint need distinct start times.
   while (notices.some(({ fingerprint, startsMs }) => fingerprint === made.fingerprint && startsMs === atMs)) atMs += 1
   notices.push({ ...made, startsMs: atMs })
 }
 
-function withHost(sight: Sight, name: NoticeName, subject: string, labels: Labels): Labels {
+function withHost(context: AlertContext, name: NoticeName, subject: string, labels: Labels): Labels {
   if (OWN_ALERTS[name].about !== 'outlet') return labels
-  const host = hostsOn(sight.state, partsOf(subject))[0]
+  const host = hostsOn(context.state, splitOutletKey(subject))[0]
   return host === undefined ? labels : { ...labels, host: host.name, cluster: host.cluster }
 }
 
 const MAX_SUMMARY = 120
 
 /** Returns the first clause of a message, shortened for use as a summary. */
-function firstOf(sentence: string): string {
+function firstClauseOf(sentence: string): string {
   const first = sentence.split(/[:.](?: |$)/)[0] ?? sentence
   return first.length <= MAX_SUMMARY ? first : `${first.slice(0, MAX_SUMMARY - 1)}…`
 }
@@ -182,22 +182,22 @@ const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: Ev
   ProxmoxNetworkRescueFailed: (host) => `${host} lost a network address and could not restore it`,
   OutletSwitchedByPerson: (outlet, _sentence, code) =>
     `Outlet ${outlet} was switched ${code === 'person-switched-on' ? 'on' : 'off'} by somebody else`,
-  ImageMissing: (_, sentence) => firstOf(sentence),
-  ImageUpdateAvailable: (_, sentence) => firstOf(sentence),
-  ImageCheckIncomplete: (_, sentence) => firstOf(sentence),
-  ProxmoxGuestReset: (_, sentence) => firstOf(sentence),
-  GuestPatchingFinished: (_, sentence) => firstOf(sentence),
-  GuestPatchingFailed: (_, sentence) => firstOf(sentence),
+  ImageMissing: (_, sentence) => firstClauseOf(sentence),
+  ImageUpdateAvailable: (_, sentence) => firstClauseOf(sentence),
+  ImageCheckIncomplete: (_, sentence) => firstClauseOf(sentence),
+  ProxmoxGuestReset: (_, sentence) => firstClauseOf(sentence),
+  GuestPatchingFinished: (_, sentence) => firstClauseOf(sentence),
+  GuestPatchingFailed: (_, sentence) => firstClauseOf(sentence),
   WatchdogLate: () => 'The watchdog is late',
-  PowerFailure: (_, sentence) => firstOf(sentence),
-  PowerFailureStage: (_, sentence) => firstOf(sentence),
+  PowerFailure: (_, sentence) => firstClauseOf(sentence),
+  PowerFailureStage: (_, sentence) => firstClauseOf(sentence),
   PowerFailureHost: (host, _sentence, code) =>
     code === 'power-node-back'
       ? `${host} is back after the power failure`
       : `${host} is being shut down: power failure`,
-  PowerFailureTrouble: (_, sentence) => firstOf(sentence),
-  UpdateEnded: (_, sentence) => firstOf(sentence),
+  PowerFailureTrouble: (_, sentence) => firstClauseOf(sentence),
+  UpdateEnded: (_, sentence) => firstClauseOf(sentence),
   PowerFailureOver: () => 'The power failure is over',
-  UpsForcedShutdown: (_, sentence) => firstOf(sentence),
-  UpsForcedShutdownLatched: (_, sentence) => firstOf(sentence),
+  UpsForcedShutdown: (_, sentence) => firstClauseOf(sentence),
+  UpsForcedShutdownLatched: (_, sentence) => firstClauseOf(sentence),
 }

@@ -1,11 +1,11 @@
 import type { ConditionName } from '../../alert-catalog/table.ts'
 import type { EventCode } from '../../codes.ts'
-import { spell } from '../../phrase.ts'
-import { outletsAre } from '../../power/arbiter.ts'
+import { durationText } from '../../phrase.ts'
+import { outletSubjectPhrase } from '../../power/arbiter.ts'
 import { outletList, type PowerOperation } from '../../state/features/power.ts'
 import { reached } from '../../time.ts'
-import type { Sight } from './condition.ts'
-import { type Condition, isRaised, nameOf, wordOf } from './condition.ts'
+import type { AlertContext } from './condition.ts'
+import { type Condition, isRaised, nameOf, raisedDescriptionOf } from './condition.ts'
 
 /**
  * The subject prefix for an outlet that must be turned on but has no operation, because its device was removed from the
@@ -24,60 +24,60 @@ const ENDINGS: readonly EventCode[] = [
   'cycle-fallback',
 ]
 
-type OfOperations = Extract<ConditionName, 'ProxmoxPowerCycle' | 'ProxmoxOutletNotOn'>
+type OperationAlertName = Extract<ConditionName, 'ProxmoxPowerCycle' | 'ProxmoxOutletNotOn'>
 
-export const operationConditions: Record<OfOperations, Condition> = {
+export const operationConditions: Record<OperationAlertName, Condition> = {
   ProxmoxPowerCycle: {
     isTouched: (before, after) => before.intents !== after.intents,
-    judge: (sight, target) => {
-      const operation = sight.operationFor(target)
-      return operation !== undefined && isCycle(operation) && hasCut(operation) ? 'holds' : 'over'
+    judge: (context, target) => {
+      const operation = context.operationFor(target)
+      return operation !== undefined && isCycle(operation) && hasCommittedOff(operation) ? 'holds' : 'over'
     },
     // The summary is also shown after the alert resolves, so it must not depend on the tense.
-    summary: (_sight, target) => `Power cycle of ${nameOf(target)}`,
-    why(sight, target) {
-      const operation = sight.operationFor(target)
+    summary: (_context, target) => `Power cycle of ${nameOf(target)}`,
+    why(context, target) {
+      const operation = context.operationFor(target)
       if (operation === undefined) return ''
-      const { state } = sight
+      const { state } = context
       const cycles = operation.purpose === 'recovery' ? state.hosts[target]?.outage?.cycles : undefined
       const count = cycles === undefined ? '' : ` (cycle ${cycles} of ${state.policy.maxCyclesPerOutage})`
-      return `${outletsAre(operation)} being turned off for ${spell(operation.holdMs)}${count}${orderOf(sight, operation)}: ${operation.reason}.`
+      return `${outletSubjectPhrase(operation)} being turned off for ${durationText(operation.holdMs)}${count}${describeRequester(context, operation)}: ${operation.reason}.`
     },
-    end(sight, target) {
-      const word = lastWord(sight, target) ?? `The power cycle of ${nameOf(target)} is over.`
-      const early = Object.values(sight.before.intents).find((operation) => operation.target === target)?.aborted
+    end(context, target) {
+      const word = endMessageOf(context, target) ?? `The power cycle of ${nameOf(target)} is over.`
+      const early = Object.values(context.before.intents).find((operation) => operation.target === target)?.aborted
       return early === undefined ? word : `${word} It was ended early: ${early.sentence}`
     },
   },
   ProxmoxOutletNotOn: {
     isTouched: (before, after) => before.intents !== after.intents || before.devicesNow !== after.devicesNow,
-    judge(sight, subject, record) {
-      if (subject.startsWith(ORPHAN)) return isRaised(record) && !isOn(sight, subject) ? 'holds' : 'over'
-      const operation = sight.operationFor(subject)
-      return operation !== undefined && isNotOn(sight, operation) ? 'holds' : 'over'
+    judge(context, subject, record) {
+      if (subject.startsWith(ORPHAN)) return isRaised(record) && !isOn(context, subject) ? 'holds' : 'over'
+      const operation = context.operationFor(subject)
+      return operation !== undefined && isOnOverdue(context, operation) ? 'holds' : 'over'
     },
-    summary(_sight, subject) {
+    summary(_context, subject) {
       if (!subject.startsWith(ORPHAN)) return `${nameOf(subject)} cannot be turned on: turn it on by hand`
       const key = subject.slice(ORPHAN.length)
       return key === ''
         ? 'An outlet that the watchdog turned off may still be off: check it'
         : `Outlet ${key} must be turned on by hand`
     },
-    why(sight, subject, record) {
-      if (subject.startsWith(ORPHAN)) return wordOf(record)
-      const operation = sight.operationFor(subject)
+    why(context, subject, record) {
+      if (subject.startsWith(ORPHAN)) return raisedDescriptionOf(record)
+      const operation = context.operationFor(subject)
       if (operation === undefined) return ''
       const off = operation.legs.filter(({ step }) => step !== 'on')
       const why = off.find(({ lastError }) => lastError !== undefined)?.lastError?.sentence ?? 'It stays off.'
       const since =
-        operation.turningOnSince === undefined ? '' : ` for ${spell(sight.sinceMs(operation.turningOnSince))}`
+        operation.turningOnSince === undefined ? '' : ` for ${durationText(context.sinceMs(operation.turningOnSince))}`
       return `The watchdog turned off ${outletList(off)} and has been trying to restore power${since}: ${why} The watchdog keeps trying. Turn it on by hand.`
     },
-    end(sight, subject) {
+    end(context, subject) {
       if (subject.startsWith(ORPHAN)) return 'The watchdog no longer knows of any outlet that must be turned on.'
-      const operation = sight.operationFor(subject)
+      const operation = context.operationFor(subject)
       if (operation?.kind === 'off') return `${nameOf(subject)} now stays off on request: ${operation.reason}.`
-      return lastWord(sight, subject) ?? `Every outlet of ${nameOf(subject)} is verified on.`
+      return endMessageOf(context, subject) ?? `Every outlet of ${nameOf(subject)} is verified on.`
     },
   },
 }
@@ -88,34 +88,35 @@ export function isCycle({ kind, claim: request }: PowerOperation): boolean {
 }
 
 /** Reports whether the operation has committed an OFF for any outlet. */
-export function hasCut({ legs }: PowerOperation): boolean {
+export function hasCommittedOff({ legs }: PowerOperation): boolean {
   for (const { offCommittedAt } of legs) if (offCommittedAt !== undefined) return true
   return false
 }
 
 /** Reports whether turning the power on is failing, or an outlet has stayed off past its deadline. */
-export function isNotOn(sight: Sight, operation: PowerOperation): boolean {
+export function isOnOverdue(context: AlertContext, operation: PowerOperation): boolean {
   if (operation.barrier !== 'all-on' && operation.barrier !== 'stuck') return false
   if (operation.onFailedTold === true || operation.barrier === 'stuck') return true
-  if (operation.mustBeOnBy === undefined || operation.turningOnSince === undefined || !hasCut(operation)) return false
-  if (!reached(operation.mustBeOnBy, sight.now)) return false
-  const leftMs = OVERDUE_SLACK_MS - sight.sinceMs(operation.turningOnSince)
-  if (leftMs > 0) sight.draft.wakeIn(leftMs)
+  if (operation.mustBeOnBy === undefined || operation.turningOnSince === undefined || !hasCommittedOff(operation))
+    return false
+  if (!reached(operation.mustBeOnBy, context.now)) return false
+  const leftMs = OVERDUE_SLACK_MS - context.sinceMs(operation.turningOnSince)
+  if (leftMs > 0) context.draft.wakeIn(leftMs)
   return leftMs <= 0
 }
 
-function isOn(sight: Sight, subject: string): boolean {
+function isOn(context: AlertContext, subject: string): boolean {
   const [device = '', ...outlet] = subject.slice(ORPHAN.length).split('/')
-  const now = sight.state.devicesNow[device]
+  const now = context.state.devicesNow[device]
   return now?.identityOk === true && now.readings[outlet.join('/')]?.state === 'on'
 }
 
-function orderOf({ state }: Sight, operation: PowerOperation): string {
+function describeRequester({ state }: AlertContext, operation: PowerOperation): string {
   if (operation.purpose === 'recovery') return ''
   return `, at the request of ${state.claims[operation.claim.id]?.by ?? operation.purpose}`
 }
 
 /** Returns the message with which this decision reported the end of the target's power operation. */
-function lastWord({ draft }: Sight, target: string): string | undefined {
+function endMessageOf({ draft }: AlertContext, target: string): string | undefined {
   return draft.events.findLast(({ host, code }) => host === target && ENDINGS.includes(code))?.sentence
 }

@@ -1,14 +1,14 @@
 import { CLUSTER_ALERTS, type ClusterAlert, clusterSummary, displayNameIn } from '../../alert-catalog/cluster-table.ts'
 import type { AlertRecord } from '../../alert-catalog/own-types.ts'
 import type { ConditionName, ObservedName } from '../../alert-catalog/table.ts'
-import { notAlive, stormLimit } from '../../guards/storm.ts'
-import { list, spell } from '../../phrase.ts'
+import { stormLimit, unresponsiveHostNames } from '../../guards/storm.ts'
+import { durationText, list } from '../../phrase.ts'
 import { metaOf, roundOf } from '../../state/initial.ts'
 import { policyIndex } from '../../state/policy-index.ts'
 import { elapsedMs } from '../../time.ts'
-import { byWord, type Condition, isRaised, wordOf } from './condition.ts'
+import { type Condition, isRaised, neverTouched, raisedDescriptionOf } from './condition.ts'
 
-type OfSite = Extract<
+type SiteAlertName = Extract<
   ConditionName,
   | 'ProxmoxStorm'
   | 'WatchdogSelfIsolated'
@@ -19,11 +19,11 @@ type OfSite = Extract<
   | 'WatchdogHttpUnavailable'
 >
 
-const byRound: Condition['isTouched'] = (before, after) => before.roundNow !== after.roundNow
+const roundChanged: Condition['isTouched'] = (before, after) => before.roundNow !== after.roundNow
 
-export const siteConditions: Record<OfSite, Condition> = {
+export const siteConditions: Record<SiteAlertName, Condition> = {
   ProxmoxStorm: {
-    isTouched: byRound,
+    isTouched: roundChanged,
     judge({ state, now }, cluster) {
       const round = roundOf(state)
       if (round.storms[cluster] !== undefined) return 'holds'
@@ -31,15 +31,15 @@ export const siteConditions: Record<OfSite, Condition> = {
       // Storms are not detected during the startup grace period, so the absence of one proves nothing.
       return elapsedMs(round.graceFrom, now) < state.policy.startupGraceMs ? 'unsure' : 'over'
     },
-    summary: (_sight, cluster) => `Too many hosts of ${cluster} are not responding`,
+    summary: (_context, cluster) => `Too many hosts of ${cluster} are not responding`,
     why({ state }, cluster) {
-      const names = notAlive(state, cluster)
-      return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), and the limit is ${stormLimit(state, cluster)}. A shared cause, such as the network, is likely, so none is power-cycled. If the reference targets stay healthy, one host is power-cycled as a test after ${spell(state.policy.stormCanaryAfterMs)}.`
+      const names = unresponsiveHostNames(state, cluster)
+      return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), and the limit is ${stormLimit(state, cluster)}. A shared cause, such as the network, is likely, so none is power-cycled. If the reference targets stay healthy, one host is power-cycled as a test after ${durationText(state.policy.stormCanaryAfterMs)}.`
     },
-    end: (_sight, cluster) => `Enough hosts in ${cluster} are responding again, so power cycles can resume.`,
+    end: (_context, cluster) => `Enough hosts in ${cluster} are responding again, so power cycles can resume.`,
   },
   WatchdogSelfIsolated: {
-    isTouched: byRound,
+    isTouched: roundChanged,
     judge({ state }) {
       const { isolatedSince, referencesAnswer } = roundOf(state)
       if (isolatedSince !== undefined) return 'holds'
@@ -50,7 +50,7 @@ export const siteConditions: Record<OfSite, Condition> = {
     end: () => 'Reference targets answer again.',
   },
   WatchdogStateStore: {
-    isTouched: byRound,
+    isTouched: roundChanged,
     judge: ({ state }) => (roundOf(state).storeOk ? 'over' : 'holds'),
     summary: () => 'The state of the watchdog cannot be written',
     why: ({ draft }) =>
@@ -66,65 +66,72 @@ export const siteConditions: Record<OfSite, Condition> = {
     end: () => 'An operator has resumed automatic switching.',
   },
   WatchdogProbeBroken: {
-    isTouched: byRound,
+    isTouched: roundChanged,
     judge({ state }, probe) {
       const { round, brokenChannels } = roundOf(state)
       if (brokenChannels.includes(probe)) return 'holds'
       return round === 0 ? 'unsure' : 'over'
     },
-    summary: (_sight, probe) => `The probe ${probe} is not working`,
+    summary: (_context, probe) => `The probe ${probe} is not working`,
     why({ state }, probe) {
       const seen = Object.values(state.hostsNow).find(({ latest }) => latest[probe]?.says === 'probe-broken')
       const why = seen?.latest[probe]?.detail
       return `${why === undefined ? '' : `Error: ${why}. `}Until it works again, no host that uses it is power-cycled.`
     },
-    end: (_sight, probe) => `The probe ${probe} works again.`,
+    end: (_context, probe) => `The probe ${probe} works again.`,
   },
-  WatchdogConfigurationRefused: raised('A new configuration was refused', 'A configuration has taken effect.'),
-  WatchdogHttpUnavailable: raised('The watchdog’s HTTP server is unavailable', 'The HTTP server is running.'),
+  WatchdogConfigurationRefused: raisedCondition('A new configuration was refused', 'A configuration has taken effect.'),
+  WatchdogHttpUnavailable: raisedCondition('The watchdog’s HTTP server is unavailable', 'The HTTP server is running.'),
 }
 
 /** The rules in src/core/cluster/conditions/ evaluate these alerts and supply their descriptions. */
 const clusterConditions = Object.fromEntries(
   (Object.keys(CLUSTER_ALERTS) as ClusterAlert[]).map((name) => [
     name,
-    raised((subject, description) => clusterSummary(name, subject, description), 'It is resolved.'),
+    raisedCondition((subject, description) => clusterSummary(name, subject, description), 'It is resolved.'),
   ]),
 ) as Record<ClusterAlert, Condition>
 
 export const observedConditions: Record<ObservedName, Condition> = {
   ...clusterConditions,
-  WatchdogChannelFailing: raised(
+  WatchdogChannelFailing: raisedCondition(
     (channel) => `The channel ${channel} is not accepting messages`,
     'It is accepting messages again.',
   ),
-  WatchdogDeadLetters: raised(
+  WatchdogDeadLetters: raisedCondition(
     (channel) => `Messages for ${channel === '' ? 'a channel' : channel} reached nobody`,
     'No undelivered messages are left.',
   ),
-  ProxmoxGuestHung: raised((subject, description) => {
+  ProxmoxGuestHung: raisedCondition((subject, description) => {
     const [cluster, ...id] = subject.split('/')
     return `VM ${displayNameIn(description, id.join('/'))} in cluster ${cluster} is hung`
   }, 'It is no longer considered hung.'),
-  WatchdogUplinkDown: raised('The site’s uplink is down: alerts are queued', 'External channels can be reached again.'),
-  WatchdogDrillFailed: raised('The alert delivery drill failed', 'The last drill succeeded.'),
-  WatchdogEtcdUnavailable: raised((name) => `The watchdog ${name} cannot use etcd`, 'etcd can be used again.'),
-  WatchdogPairDegraded: raised('Not all watchdog instances are healthy', 'All instances are healthy.'),
-  WatchdogPairFlapping: raised(
+  WatchdogUplinkDown: raisedCondition(
+    'The site’s uplink is down: alerts are queued',
+    'External channels can be reached again.',
+  ),
+  WatchdogDrillFailed: raisedCondition('The alert delivery drill failed', 'The last drill succeeded.'),
+  WatchdogEtcdUnavailable: raisedCondition((name) => `The watchdog ${name} cannot use etcd`, 'etcd can be used again.'),
+  WatchdogPairDegraded: raisedCondition('Not all watchdog instances are healthy', 'All instances are healthy.'),
+  WatchdogPairFlapping: raisedCondition(
     'The leadership keeps changing between the watchdogs',
     'The leadership is stable again.',
   ),
-  WatchdogPairMismatch: raised('The watchdog instances differ', 'The instances agree again.'),
-  WatchdogNodeLeftDisarmed: raised((node) => `The watchdog of ${node} is still disarmed`, 'It is armed again.'),
+  WatchdogPairMismatch: raisedCondition('The watchdog instances differ', 'The instances agree again.'),
+  WatchdogNodeLeftDisarmed: raisedCondition(
+    (node) => `The watchdog of ${node} is still disarmed`,
+    'It is armed again.',
+  ),
 }
 
 /** Builds a condition that is raised and cleared explicitly. `end` is the default description of the resolution. */
-function raised(summary: string | ((subject: string, description: string) => string), end: string): Condition {
+function raisedCondition(summary: string | ((subject: string, description: string) => string), end: string): Condition {
   return {
-    isTouched: byWord,
-    judge: (_sight, _subject, record) => (isRaised(record) ? 'holds' : 'over'),
-    summary: (_sight, subject, record) => (typeof summary === 'string' ? summary : summary(subject, wordOf(record))),
-    why: (_sight, _subject, record) => wordOf(record),
-    end: (_sight, _subject, record: AlertRecord) => (isRaised(record) ? end : wordOf(record) || end),
+    isTouched: neverTouched,
+    judge: (_context, _subject, record) => (isRaised(record) ? 'holds' : 'over'),
+    summary: (_context, subject, record) =>
+      typeof summary === 'string' ? summary : summary(subject, raisedDescriptionOf(record)),
+    why: (_context, _subject, record) => raisedDescriptionOf(record),
+    end: (_context, _subject, record: AlertRecord) => (isRaised(record) ? end : raisedDescriptionOf(record) || end),
   }
 }

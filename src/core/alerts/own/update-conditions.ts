@@ -1,5 +1,5 @@
 import { list } from '../../phrase.ts'
-import { hasStopped, leftovers, liveRun } from '../../queries/live-update.ts'
+import { changesToUndo, hasStopped, liveRun } from '../../queries/live-update.ts'
 import type { UpdateRun } from '../../state/features/updates.ts'
 import type { Condition } from './condition.ts'
 
@@ -7,7 +7,7 @@ export const updateConditions = {
   UpdateStopped: whilePaused('The rolling update has stopped', hasStopped),
   UpdateLeftPaused: whilePaused(
     'A paused update is keeping a host out of service',
-    (run) => !hasStopped(run) && leftovers(run).length > 0,
+    (run) => !hasStopped(run) && changesToUndo(run).length > 0,
   ),
 }
 
@@ -21,7 +21,7 @@ function whilePaused(summary: string, holds: (run: UpdateRun) => boolean): Condi
     summary: () => summary,
     why({ state }) {
       const run = liveRun(state)
-      const left = run === undefined ? [] : leftovers(run)
+      const left = run === undefined ? [] : changesToUndo(run)
       const meanwhile = left.length === 0 ? '' : ` Meanwhile ${list(left)}.`
       return `${run?.paused?.sentence}${meanwhile} Continue with proxmox-watchdog updates resume, or end it with proxmox-watchdog updates abort.`
     },

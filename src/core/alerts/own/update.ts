@@ -2,31 +2,31 @@ import { clusterLabels } from '../../alert-catalog/cluster-table.ts'
 import type { AlertRecord } from '../../alert-catalog/own-types.ts'
 import { type NoticeName, OWN_ALERTS, type OwnAlertName, runbookOf } from '../../alert-catalog/table.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
-import { OUTLET } from '../../power/arbiter.ts'
+import { OUTLET_PREFIX } from '../../power/arbiter.ts'
 import { fingerprintOf } from '../fingerprint.ts'
-import type { Sight } from './condition.ts'
-import { partsOf } from './device-conditions.ts'
+import type { AlertContext } from './condition.ts'
+import { splitOutletKey } from './device-conditions.ts'
 import { ORPHAN } from './operation-conditions.ts'
 
 /** The value of the `source` label, which identifies built-in alerts when they come back from another system. */
 export const OWN_SOURCE = 'proxmox-watchdog'
 
 /** Returns the labels of an alert. They determine its fingerprint, so they must not change while it fires. */
-export function labelsOf(sight: Sight, name: OwnAlertName, subject: string): Labels {
+export function labelsOf(context: AlertContext, name: OwnAlertName, subject: string): Labels {
   const { severity } = OWN_ALERTS[name]
-  return { alertname: name, severity, ...aboutOf(sight, name, subject), source: OWN_SOURCE }
+  return { alertname: name, severity, ...subjectLabelsOf(context, name, subject), source: OWN_SOURCE }
 }
 
-function aboutOf(sight: Sight, name: OwnAlertName, subject: string): Labels {
+function subjectLabelsOf(context: AlertContext, name: OwnAlertName, subject: string): Labels {
   switch (OWN_ALERTS[name].about) {
     case 'host':
-      return hostLabels(sight, subject)
+      return hostLabels(context, subject)
     case 'target':
-      if (subject.startsWith(OUTLET)) return partsOf(subject.slice(OUTLET.length))
-      if (!subject.startsWith(ORPHAN)) return hostLabels(sight, subject)
-      return subject === ORPHAN ? {} : partsOf(subject.slice(ORPHAN.length))
+      if (subject.startsWith(OUTLET_PREFIX)) return splitOutletKey(subject.slice(OUTLET_PREFIX.length))
+      if (!subject.startsWith(ORPHAN)) return hostLabels(context, subject)
+      return subject === ORPHAN ? {} : splitOutletKey(subject.slice(ORPHAN.length))
     case 'outlet':
-      return partsOf(subject)
+      return splitOutletKey(subject)
     case 'device':
       return { device: subject }
     case 'cluster':
@@ -50,8 +50,8 @@ function aboutOf(sight: Sight, name: OwnAlertName, subject: string): Labels {
   }
 }
 
-function hostLabels(sight: Sight, host: string): Labels {
-  const cluster = sight.host(host)?.cluster
+function hostLabels(context: AlertContext, host: string): Labels {
+  const cluster = context.host(host)?.cluster
   return cluster === undefined ? { host } : { host, cluster }
 }
 
@@ -92,6 +92,6 @@ function severityOf(labels: Labels): AlertUpdate['severity'] {
   return labels.severity as AlertUpdate['severity']
 }
 
-export function isDisabled({ state }: Sight, name: OwnAlertName | NoticeName): boolean {
+export function isDisabled({ state }: AlertContext, name: OwnAlertName | NoticeName): boolean {
   return state.policy.disabledAlerts?.includes(name) === true
 }

@@ -5,7 +5,7 @@ import { type Example, playExample } from '../../../../test/own-alerts/example.t
 import { type Announced, Rig } from '../../../../test/own-alerts/rig.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import type { PowerSite, UpsReading } from '../../state/features/ups-site.ts'
-import { takeReadings } from '../../ups/battery/units.ts'
+import { recordUpsReadings } from '../../ups/battery/units.ts'
 import { stepPower } from '../../ups/step.ts'
 import { upsConditions } from './ups-conditions.ts'
 
@@ -20,7 +20,7 @@ function withUps(rig: Rig): Rig {
 
 function read(rig: Rig, part: Partial<UpsReading>): Announced {
   const reading = { ups: 'rack', at: rig.now, hearing: 'heard', connection: 1, status: ['OL'], ...part } as const
-  return withUps(rig).change((draft) => takeReadings(draft, [reading as UpsReading]))
+  return withUps(rig).change((draft) => recordUpsReadings(draft, [reading as UpsReading]))
 }
 
 /** Reports the state of the cluster, which triggers an evaluation of the plan. */

@@ -12,7 +12,7 @@ export type Matcher = {
 
 export type ParsedMatcher = Result<{ matcher: Matcher }>
 
-const FORM = /^\s*([^\s=!~"'{},]+)\s*(=~|!~|!=|=)\s*([\s\S]*?)\s*$/
+const MATCHER_SYNTAX = /^\s*([^\s=!~"'{},]+)\s*(=~|!~|!=|=)\s*([\s\S]*?)\s*$/
 /** Longer values are truncated before matching, so that an untrusted label cannot make a pattern run for long. */
 const MAX_MATCHED = 4_096
 
@@ -22,7 +22,7 @@ const MAX_MATCHED = 4_096
  * text.
  */
 export function parseMatcher(text: string): ParsedMatcher {
-  const form = FORM.exec(text)
+  const form = MATCHER_SYNTAX.exec(text)
   if (form === null) {
     return refused(text, 'is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected')
   }

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { DEFAULT_ALERT_POLICY } from '../../../config/testing/defaults.ts'
 import type { AlertSeverity, Labels, Silence } from '../../alert-catalog/types.ts'
 import type { InhibitionPolicy } from '../policy.ts'
-import { isInForce, readSilence, silenceOf, sourceKeys, targetKeys } from './muting.ts'
+import { isInForce, parseSilence, silenceOf, sourceKeys, targetKeys } from './muting.ts'
 import { routingOf } from './routing.ts'
 
 const silence = (more: Partial<Silence> = {}): Silence => ({
@@ -15,7 +15,7 @@ const silence = (more: Partial<Silence> = {}): Silence => ({
   ...more,
 })
 const hostDown = { labels: { alertname: 'HostDown', host: 'pve1' }, severity: 'emergency' as const }
-const read = (...silences: Silence[]) => silences.flatMap((each) => readSilence(each) ?? [])
+const read = (...silences: Silence[]) => silences.flatMap((each) => parseSilence(each) ?? [])
 
 describe('a silence', () => {
   test('a silence is active from its start until its end', () => {

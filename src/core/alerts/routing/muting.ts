@@ -1,7 +1,7 @@
 import type { AlertEventKind, AlertSeverity, Incident, Labels, Silence } from '../../alert-catalog/types.ts'
 import { type IncidentStep, type NewIncident, summaryOf } from '../incidents/incident.ts'
 import { type Matcher, matchedLabels, matchesAll } from './matchers.ts'
-import { type Inhibition, type Routing, readAll } from './routing.ts'
+import { type Inhibition, parseMatcherList, type Routing } from './routing.ts'
 
 /** The reason why notifications for an incident are suppressed. */
 export type MuteCause =
@@ -23,7 +23,11 @@ export function muted<I extends Incident | NewIncident>(incident: I, cause: Mute
 }
 
 /** Re-evaluates whether a firing incident is muted. Returns the resulting change, or undefined if there is none. */
-export function reviewed(incident: Incident, cause: MuteCause | undefined, nowMs: number): IncidentStep | undefined {
+export function reviewMuting(
+  incident: Incident,
+  cause: MuteCause | undefined,
+  nowMs: number,
+): IncidentStep | undefined {
   const next = muted(incident, cause, nowMs)
   if (next === incident) return undefined
   if (cause !== undefined) return { incident: next, lines: [{ kind: 'muted', sentence: whyMuted(cause) }], events: [] }
@@ -60,11 +64,11 @@ export function notifiable(
 }
 
 /** A silence with its parsed matchers. */
-export type ReadSilence = { readonly silence: Silence; readonly matchers: readonly Matcher[] }
+export type ParsedSilence = { readonly silence: Silence; readonly matchers: readonly Matcher[] }
 
 /** Parses a silence. Returns undefined if its matchers are invalid, so that it silences nothing. */
-export function readSilence(silence: Silence): ReadSilence | undefined {
-  const matchers = readAll(silence.matchers)
+export function parseSilence(silence: Silence): ParsedSilence | undefined {
+  const matchers = parseMatcherList(silence.matchers)
   return matchers === undefined || matchers.length === 0 ? undefined : { silence, matchers }
 }
 
@@ -74,7 +78,7 @@ export function isInForce({ startsMs, endsMs }: Silence, nowMs: number): boolean
 
 /** Returns the active silence that matches an alert. If several match, it returns the one that ends last. */
 export function silenceOf(
-  silences: readonly ReadSilence[],
+  silences: readonly ParsedSilence[],
   alert: { readonly labels: Labels; readonly severity: AlertSeverity },
   nowMs: number,
 ): Silence | undefined {
@@ -87,7 +91,7 @@ export function silenceOf(
   return found
 }
 
-type Matched = { readonly labels: Labels; readonly severity: AlertSeverity }
+type MatchableAlert = { readonly labels: Labels; readonly severity: AlertSeverity }
 
 /** Separates the parts of a key. No label contains this character. */
 const SEPARATOR = '\u0000'
@@ -96,7 +100,7 @@ const SEPARATOR = '\u0000'
  * Returns the keys by which a firing alert inhibits others: an alert is inhibited if it has one of them among its
  * `targetKeys`. Using keys keeps the lookup cost constant, even with thousands of source alerts.
  */
-export function sourceKeys(routing: Routing, alert: Matched): readonly string[] {
+export function sourceKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
   const labels = matchedLabels(alert)
   return routing.inhibitions.flatMap((inhibition, rule) =>
     matchesAll(inhibition.source, labels) ? keysOf(inhibition, rule, 'source', labels) : [],
@@ -107,7 +111,7 @@ export function sourceKeys(routing: Routing, alert: Matched): readonly string[] 
  * Returns the keys by which an alert can be inhibited. Emergencies are never inhibited. A rule also does not apply to
  * its own sources, because two dead hosts could otherwise inhibit each other.
  */
-export function targetKeys(routing: Routing, alert: Matched): readonly string[] {
+export function targetKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
   if (alert.severity === 'emergency') return []
   const labels = matchedLabels(alert)
   return routing.inhibitions.flatMap((inhibition, rule) => {

@@ -15,7 +15,7 @@ export type Inhibition = {
   readonly equal: readonly { readonly source: string; readonly target: string }[]
 }
 
-type Matched = { readonly labels: Labels; readonly severity: AlertSeverity }
+type RoutableAlert = { readonly labels: Labels; readonly severity: AlertSeverity }
 
 /**
  * Parses the matchers of a policy. Configuration validation rejects invalid ones. If one gets here anyway, its route
@@ -24,7 +24,7 @@ type Matched = { readonly labels: Labels; readonly severity: AlertSeverity }
 export function routingOf(policy: AlertPolicy): Routing {
   return {
     receivers: policy.receivers.map(({ name }) => name),
-    routes: policy.routes.map((route) => ({ ...route, matchers: readAll(route.matchers) ?? [] })),
+    routes: policy.routes.map((route) => ({ ...route, matchers: parseMatcherList(route.matchers) ?? [] })),
     inhibitions: policy.inhibitions.flatMap((inhibition) => inhibitionOf(inhibition)),
   }
 }
@@ -33,7 +33,7 @@ export function routingOf(policy: AlertPolicy): Routing {
  * Returns the receivers of the first matching route, plus those of further matches while `goOn` is set. An emergency
  * goes to all receivers.
  */
-export function receiversFor(routing: Routing, alert: Matched): readonly string[] {
+export function receiversFor(routing: Routing, alert: RoutableAlert): readonly string[] {
   if (alert.severity === 'emergency') return routing.receivers
   const labels = matchedLabels(alert)
   const receivers = new Set<string>()
@@ -48,14 +48,14 @@ export function receiversFor(routing: Routing, alert: Matched): readonly string[
 }
 
 /** Parses a list of matchers. Returns undefined if any of them is invalid. */
-export function readAll(texts: readonly string[]): readonly Matcher[] | undefined {
+export function parseMatcherList(texts: readonly string[]): readonly Matcher[] | undefined {
   const read = texts.map(parseMatcher)
   return read.every((parsed) => parsed.ok) ? read.map(({ matcher }) => matcher) : undefined
 }
 
 function inhibitionOf({ source, target, equal }: InhibitionPolicy): Inhibition[] {
-  const sources = readAll(source)
-  const targets = readAll(target)
+  const sources = parseMatcherList(source)
+  const targets = parseMatcherList(target)
   if (sources === undefined || targets === undefined) return []
   const pairs = equal.map((pair) => {
     const [first = '', second = first] = pair.split('=').map((name) => name.trim())

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { FEATURES, majorOf, PROXMOX_FEATURES } from './features.ts'
-import { missingFor, surplus } from './missing.ts'
+import { missingFor, surplusPrivileges } from './missing.ts'
 import { roleCommands } from './role-commands.ts'
 
 type Method = { readonly permissions?: readonly unknown[] | string }
@@ -66,7 +66,7 @@ describe('the privileges of the features', () => {
         const features = PROXMOX_FEATURES.filter((each) => each === 'views' || more.includes(each))
         const had = afterwards(roleCommands(request(features, major)))
         for (const feature of features) expect(missingFor(feature, had, major), feature).toEqual([])
-        expect(surplus(features, had, major)).toEqual({})
+        expect(surplusPrivileges(features, had, major)).toEqual({})
       }),
     )
   })
@@ -87,17 +87,19 @@ describe('the privileges of the features', () => {
       '/nodes': ['Sys.Modify'],
       '/vms': ['VM.Audit'],
     }
-    expect(surplus(['views', 'updates'], all)).toEqual({ 'Sys.Modify': ['/'], 'Permissions.Modify': ['/'] })
+    expect(surplusPrivileges(['views', 'updates'], all)).toEqual({ 'Sys.Modify': ['/'], 'Permissions.Modify': ['/'] })
   })
 
   it('a patching token may have exactly the privileges that the patching guide grants', () => {
     const guests = ['VM.Audit', 'VM.Snapshot', 'VM.PowerMgmt', 'VM.Backup']
     const guide = { '/vms': guests, '/vms/101': guests, '/storage/pbs': ['Datastore.Audit', 'Datastore.AllocateSpace'] }
-    expect(surplus(['views'], { '/vms': ['VM.Audit', 'VM.Snapshot'] })).toEqual({})
-    expect(surplus(['views'], guide)).toEqual({})
-    expect(surplus(['views'], { ...guide, '/vms': [...guests, 'VM.Allocate'] })).toEqual({ 'VM.Allocate': ['/vms'] })
-    expect(surplus(['views'], { '/vms': ['VM.Backup'] })).toEqual({ 'VM.Backup': ['/vms'] })
-    expect(surplus(['views'], { '/': ['VM.Snapshot'] })).toEqual({ 'VM.Snapshot': ['/'] })
+    expect(surplusPrivileges(['views'], { '/vms': ['VM.Audit', 'VM.Snapshot'] })).toEqual({})
+    expect(surplusPrivileges(['views'], guide)).toEqual({})
+    expect(surplusPrivileges(['views'], { ...guide, '/vms': [...guests, 'VM.Allocate'] })).toEqual({
+      'VM.Allocate': ['/vms'],
+    })
+    expect(surplusPrivileges(['views'], { '/vms': ['VM.Backup'] })).toEqual({ 'VM.Backup': ['/vms'] })
+    expect(surplusPrivileges(['views'], { '/': ['VM.Snapshot'] })).toEqual({ 'VM.Snapshot': ['/'] })
   })
 
   it('Proxmox VE 8 needs different privileges for the guest agent and for replication', () => {
@@ -106,7 +108,7 @@ describe('the privileges of the features', () => {
     expect(had(8)['/storage']).toEqual(['Datastore.Allocate', 'Datastore.Audit'])
     expect(had(9)['/vms']).toEqual(['VM.Audit', 'VM.GuestAgent.Audit', 'VM.PowerMgmt', 'VM.Replicate'])
     expect(missingFor('power', had(8), 9)).toEqual([{ path: '/vms', privilege: 'VM.Replicate' }])
-    expect(surplus(['views', 'agent', 'power'], had(8), 9)).toEqual({
+    expect(surplusPrivileges(['views', 'agent', 'power'], had(8), 9)).toEqual({
       'VM.Monitor': ['/vms'],
       'Datastore.Allocate': ['/storage'],
     })

@@ -17,7 +17,7 @@ export type ProxmoxFeature = (typeof PROXMOX_FEATURES)[number]
 
 export type AccessPath = '/' | '/nodes' | '/vms' | '/storage'
 
-export type Need = {
+export type RequiredPrivilege = {
   readonly path: AccessPath
   /** Any one of these privileges is enough. The first is the one to grant. */
   readonly anyOf: readonly string[]
@@ -28,7 +28,7 @@ export type Need = {
   readonly until?: number
 }
 
-type Feature = { readonly means: string; readonly needs: readonly Need[] }
+type Feature = { readonly means: string; readonly needs: readonly RequiredPrivilege[] }
 
 /**
  * The privileges that each feature needs, taken from the `permissions` of each API call in Proxmox VE 7.4, 8.4 and 9.2
@@ -116,10 +116,10 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
 }
 
 /** The newest known major version, which is assumed if no node reports its version. */
-const LATEST = 9
+const LATEST_MAJOR_VERSION = 9
 
 /** Returns the privileges that a feature needs on a major version of Proxmox VE. */
-export function needsOf(feature: ProxmoxFeature, major = LATEST): readonly Need[] {
+export function needsOf(feature: ProxmoxFeature, major = LATEST_MAJOR_VERSION): readonly RequiredPrivilege[] {
   return FEATURES[feature].needs.filter(
     ({ from = 0, until = Number.POSITIVE_INFINITY }) => major >= from && major < until,
   )
@@ -128,7 +128,7 @@ export function needsOf(feature: ProxmoxFeature, major = LATEST): readonly Need[
 /** Returns the oldest major version among version strings such as `9.2.11` or `pve-manager/8.4.1/...`. */
 export function majorOf(versions: readonly (string | undefined)[]): number {
   const known = versions.flatMap((version) => /(?:^|\/)(\d+)\./.exec(version ?? '')?.[1] ?? [])
-  return known.length === 0 ? LATEST : Math.min(...known.map(Number))
+  return known.length === 0 ? LATEST_MAJOR_VERSION : Math.min(...known.map(Number))
 }
 
 export function isFeature(name: string): name is ProxmoxFeature {

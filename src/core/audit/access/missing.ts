@@ -1,4 +1,4 @@
-import { type Need, needsOf, type ProxmoxFeature } from './features.ts'
+import { needsOf, type ProxmoxFeature, type RequiredPrivilege } from './features.ts'
 
 /** Maps each path to the privileges granted on it, as returned by `GET /access/permissions`. */
 export type Permissions = Readonly<Record<string, readonly string[]>>
@@ -17,7 +17,7 @@ export function missingFor(
 ): readonly MissingPrivilege[] {
   return needsOf(feature, major).flatMap((need) =>
     pathsOf(need, permissions)
-      .filter((path) => !need.anyOf.some((privilege) => had(path, permissions).includes(privilege)))
+      .filter((path) => !need.anyOf.some((privilege) => grantedOn(path, permissions).includes(privilege)))
       .map((path) => ({ path, privilege: need.anyOf[0] ?? '' })),
   )
 }
@@ -29,16 +29,16 @@ export function allowsOnGuest(
   permissions: Permissions,
   major?: number,
 ): boolean {
-  const granted = had(`/vms/${vmid}`, permissions)
+  const granted = grantedOn(`/vms/${vmid}`, permissions)
   return needsOf(feature, major).every(({ anyOf }) => anyOf.some((privilege) => granted.includes(privilege)))
 }
 
-function pathsOf({ path, below }: Need, permissions: Permissions): readonly string[] {
+function pathsOf({ path, below }: RequiredPrivilege, permissions: Permissions): readonly string[] {
   const further = below ? Object.keys(permissions).filter((each) => each.startsWith(`${path}/`)) : []
   return [path, ...further.sort()]
 }
 
-function had(path: string, permissions: Permissions): readonly string[] {
+function grantedOn(path: string, permissions: Permissions): readonly string[] {
   for (let at = path; ; at = at.slice(0, at.lastIndexOf('/')) || '/') {
     const granted = permissions[at]
     if (granted !== undefined) return granted
@@ -54,19 +54,19 @@ const DANGEROUS =
  * The privileges that docs/automated-patching-guide.md grants for snapshots, rollbacks and listing backups. Patching
  * has no configuration key, so a token that can take snapshots is assumed to be set up for it.
  */
-const PATCHING: readonly Need[] = [
+const PATCHING: readonly RequiredPrivilege[] = [
   { path: '/vms', anyOf: ['VM.Snapshot', 'VM.PowerMgmt', 'VM.Backup'], below: true },
   { path: '/storage', anyOf: ['Datastore.AllocateSpace'], below: true },
 ]
 
 /** The patching guide grants nothing on `/`, so a token that can take snapshots there belongs to an administrator. */
 function isForPatching(permissions: Permissions): boolean {
-  const inherits = had('/', permissions).includes('VM.Snapshot')
+  const inherits = grantedOn('/', permissions).includes('VM.Snapshot')
   return !inherits && Object.values(permissions).some((privileges) => privileges.includes('VM.Snapshot'))
 }
 
 /** Returns the dangerous privileges that no enabled feature needs, each with the paths on which it is granted. */
-export function surplus(
+export function surplusPrivileges(
   features: readonly ProxmoxFeature[],
   permissions: Permissions,
   major?: number,
@@ -85,7 +85,7 @@ export function surplus(
   return found
 }
 
-function isWanted(needs: readonly Need[], path: string, privilege: string): boolean {
+function isWanted(needs: readonly RequiredPrivilege[], path: string, privilege: string): boolean {
   return needs.some(
     (need) =>
       need.anyOf.includes(privilege) && (path === need.path || (need.below && path.startsWith(`${need.path}/`))),

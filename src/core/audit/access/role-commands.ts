@@ -1,4 +1,4 @@
-import { FEATURES, type Need, needsOf, type ProxmoxFeature } from './features.ts'
+import { FEATURES, needsOf, type ProxmoxFeature, type RequiredPrivilege } from './features.ts'
 
 export type RoleRequest = {
   readonly features: readonly ProxmoxFeature[]
@@ -68,7 +68,7 @@ function userCommands({ user, token }: RoleRequest): readonly string[] {
  */
 function rolesFor({ features, major }: RoleRequest): readonly Role[] {
   const needs = features.flatMap((feature) => needsOf(feature, major))
-  const at = (path: Need['path']) =>
+  const at = (path: RequiredPrivilege['path']) =>
     [...new Set(needs.filter((need) => need.path === path).map(({ anyOf }) => anyOf[0] ?? ''))].sort()
   const audits = [...at('/'), ...at('/nodes'), ...at('/vms'), ...at('/storage')].filter((each) => isAudit(each))
   const roles: Role[] = []

@@ -2,12 +2,12 @@ import { isBackupUnread } from '../backup-results.ts'
 import { guestName, whyNotReplicated } from '../guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../model-types.ts'
 import type { Replication } from '../types.ts'
-import type { Held, Rule, Scene } from './rule.ts'
-import { guestOutcome, guestWith, nodeOutcome } from './rule.ts'
+import type { ActiveCondition, Rule, RuleContext } from './rule.ts'
+import { findGuestById, guestOutcome, nodeOutcome } from './rule.ts'
 import { intervalS } from './schedule.ts'
 
 /** How long a failed backup is reported if no job will repeat it, as with a manual backup. */
-const BY_HAND_S = 86_400
+const MANUAL_BACKUP_ALERT_S = 86_400
 
 /**
  * A guest's failure is attributed to the guest. A failure that kept the job from its guests is attributed to the node.
@@ -17,7 +17,7 @@ const backupFailed: Rule = {
   holding({ model }) {
     if (!model.trusted) return []
     const unread = 'The log of a later backup has not been read yet.'
-    const guests = model.guests.flatMap((guest): Held[] => {
+    const guests = model.guests.flatMap((guest): ActiveCondition[] => {
       const { id, lastBackup } = guest
       if (lastBackup === undefined || lastBackup.ok || !isRepeated(guest, model)) return []
       const { node, endS, status } = lastBackup
@@ -45,19 +45,19 @@ const backupFailed: Rule = {
       const isThere = model.nodes.some(({ name }) => name === subject)
       return !isThere || model.tasks.some(({ type, node, endS }) => type === 'vzdump' && node === subject && endS)
     }
-    const guest = guestWith(model, subject)
+    const guest = findGuestById(model, subject)
     if (guest === undefined) return model.sections.resources?.fresh === true
     return guest.lastBackup !== undefined || guest.backupJob === 'disabled'
   },
-  over(subject, scene) {
-    if (subject.includes('/')) return guestBackupOutcome(subject, scene)
-    return nodeOutcome(({ name }) => `No backup job on ${name} is failing any more.`)(subject, scene)
+  over(subject, context) {
+    if (subject.includes('/')) return guestBackupOutcome(subject, context)
+    return nodeOutcome(({ name }) => `No backup job on ${name} is failing any more.`)(subject, context)
   },
 }
 
 /** Reports whether a failed backup still matters. It does not if all jobs of the guest are disabled. */
 function isRepeated({ backupJob, lastBackup }: GuestModel, { at }: ClusterModel): boolean {
-  if (backupJob === 'none') return at.wallMs / 1000 - (lastBackup?.endS ?? 0) < BY_HAND_S
+  if (backupJob === 'none') return at.wallMs / 1000 - (lastBackup?.endS ?? 0) < MANUAL_BACKUP_ALERT_S
   return backupJob !== 'disabled'
 }
 
@@ -87,13 +87,13 @@ const notBackedUp: Rule = {
     }))
   },
   isKnown: ({ model: { backups, trusted } }) => trusted && backups?.fresh === true,
-  over(subject, scene) {
-    const isAnyEnabled = scene.model.backups?.value.jobs.some(({ enabled }) => enabled) === true
+  over(subject, context) {
+    const isAnyEnabled = context.model.backups?.value.jobs.some(({ enabled }) => enabled) === true
     if (subject === '') return isAnyEnabled ? 'A backup job is enabled.' : 'No guest needs a backup any more.'
-    const isStillUncovered = guestWith(scene.model, subject)?.backedUp === false
+    const isStillUncovered = findGuestById(context.model, subject)?.backedUp === false
     return isStillUncovered
       ? 'No backup job is enabled, so one alert now covers all guests.'
-      : coverageOutcome(subject, scene)
+      : coverageOutcome(subject, context)
   },
 }
 
@@ -107,7 +107,7 @@ const knowsJob: Rule['isKnown'] = ({ model }, subject) => {
   return model.trusted && (job === undefined ? model.sections.replication?.fresh === true : job.fresh)
 }
 
-function replicatedGuest({ guest: vmid }: Replication, { model }: Scene): string {
+function replicatedGuest({ guest: vmid }: Replication, { model }: RuleContext): string {
   const guest = model.guests.find((each) => each.vmid === vmid)
   return guest === undefined ? `guest ${vmid}` : guestName(guest)
 }
@@ -123,20 +123,23 @@ function jobOutcome(recovered: string): Rule['over'] {
 
 const replicationFailed: Rule = {
   name: 'PveReplicationFailed',
-  holding: (scene) =>
-    jobs(scene.model)
+  holding: (context) =>
+    jobs(context.model)
       .filter(({ failures, error }) => failures > 0 || error !== undefined)
       .map((job) => ({
         subject: job.id,
-        sentence: `Replication job ${job.id} of ${replicatedGuest(job, scene)} from ${job.source} to ${job.target} failed${job.error === undefined ? '.' : `: ${job.error}`}`,
-        suppressedBy: whyNotReplicated(job, scene.model, scene.clues.inHands) ?? waitsForBoot(job, scene),
+        sentence: `Replication job ${job.id} of ${replicatedGuest(job, context)} from ${job.source} to ${job.target} failed${job.error === undefined ? '.' : `: ${job.error}`}`,
+        suppressedBy: whyNotReplicated(job, context.model, context.clues.inHands) ?? waitsForBoot(job, context),
       })),
   isKnown: knowsJob,
   over: jobOutcome('succeeded'),
 }
 
 /** Explains a failure that is due to a reboot of the source or target node. Proxmox retries such jobs by itself. */
-function waitsForBoot({ source, target, lastTryS }: Replication, { boots, stops, model }: Scene): string | undefined {
+function waitsForBoot(
+  { source, target, lastTryS }: Replication,
+  { boots, stops, model }: RuleContext,
+): string | undefined {
   const nowS = model.at.wallMs / 1000
   for (const node of [source, target]) {
     if (stops[node]?.kind === 'rebooting') return `${node} is being rebooted.`
@@ -156,21 +159,21 @@ const GRACE_S = 900
 
 const replicationStale: Rule = {
   name: 'PveReplicationStale',
-  holding: (scene) =>
-    jobs(scene.model)
+  holding: (context) =>
+    jobs(context.model)
       // A job that has never succeeded is measured against its scheduled time.
       .filter(({ lastSyncS, nextSyncS, schedule }) => {
-        const nowS = scene.model.at.wallMs / 1000
+        const nowS = context.model.at.wallMs / 1000
         if (lastSyncS === 0) return nextSyncS > 0 && nowS > nextSyncS + GRACE_S
         return nowS > lastSyncS + STALE_INTERVALS * intervalS(schedule) + GRACE_S
       })
       .map((job) => ({
         subject: job.id,
-        sentence: `Replication job ${job.id} of ${replicatedGuest(job, scene)} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it has never succeeded' : 'the last sync was more than three intervals ago'}.`,
+        sentence: `Replication job ${job.id} of ${replicatedGuest(job, context)} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it has never succeeded' : 'the last sync was more than three intervals ago'}.`,
         suppressedBy:
-          whyNotReplicated(job, scene.model, scene.clues.inHands) ??
-          waitsForBoot(job, scene) ??
-          (scene.model.guests.find(({ vmid }) => vmid === job.guest)?.task === undefined
+          whyNotReplicated(job, context.model, context.clues.inHands) ??
+          waitsForBoot(job, context) ??
+          (context.model.guests.find(({ vmid }) => vmid === job.guest)?.task === undefined
             ? undefined
             : 'A task is running on the guest.'),
       })),

@@ -15,7 +15,7 @@ import {
   verdict,
 } from '../testing/situations.ts'
 import type { ApiFailure, Backups, Certificate, Updates } from '../types.ts'
-import type { Clues } from './rule.ts'
+import type { ExternalFacts } from './rule.ts'
 
 const backups = (...ids: number[]): Backups => ({
   jobs: [{ id: 'b', enabled: true }],
@@ -30,7 +30,7 @@ const qdevice = (state: QDevice['state']): LabSpec => ({
   view: { qdevice: read({ state, words: `${state}, last poll x` }) },
 })
 const error = (code: ApiFailure) => ({ errors: { tasks: { at: NOW, code, sentence: 'Refused.' } } })
-type Case = [string, LabSpec, string[], Clues?]
+type Case = [string, LabSpec, string[], ExternalFacts?]
 
 describe('cluster conditions', () => {
   it.each<Case>([

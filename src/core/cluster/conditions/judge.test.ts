@@ -16,13 +16,13 @@ import {
   storage,
   task,
 } from '../testing/lab.ts'
-import { findingsIn, held, open, over, sceneOf } from '../testing/scene.ts'
+import { contextOf, findingsIn, held, open, over } from '../testing/scene.ts'
 import { allAlone, allOld, dead3, dead5, failedDump, five, onboot, stopped, verdict } from '../testing/situations.ts'
 import type { GuestRow, TaskLog } from '../types.ts'
 import { judgeConditions } from './judge.ts'
-import type { Clues } from './rule.ts'
+import type { ExternalFacts } from './rule.ts'
 
-type Case = [string, LabSpec, string[], Clues?]
+type Case = [string, LabSpec, string[], ExternalFacts?]
 
 describe('suppression of expected conditions', () => {
   const down = { guests: [stopped], configs: onboot }
@@ -57,11 +57,11 @@ describe('suppression of expected conditions', () => {
   })
 
   it('a node that is rebooted on purpose is not reported for ten minutes', () => {
-    const going = sceneOf(lab({ nodes: five, tasks: [task('stopall', 'pve5')] }))
+    const going = contextOf(lab({ nodes: five, tasks: [task('stopall', 'pve5')] }))
     const gone = lab({ nodes: five, specs: dead5 })
-    const scene = sceneOf(gone, {}, { stops: going.stops })
-    expect(held(judgeConditions(scene, []).findings)).not.toContain('PveNodeOffline home/pve5')
-    const late = sceneOf(gone, {}, { stops: { pve5: { kind: 'rebooting', at: ago(601), gone: true } } })
+    const context = contextOf(gone, {}, { stops: going.stops })
+    expect(held(judgeConditions(context, []).findings)).not.toContain('PveNodeOffline home/pve5')
+    const late = contextOf(gone, {}, { stops: { pve5: { kind: 'rebooting', at: ago(601), gone: true } } })
     expect(held(judgeConditions(late, []).findings)).toContain('PveNodeOffline home/pve5')
   })
 
@@ -306,8 +306,8 @@ describe('a stopped onboot guest', () => {
 
   it('a stopped guest is classified by earlier observations once its tasks have dropped off the list', () => {
     const later = (spec: LabSpec, first: LabSpec) => {
-      const { boots } = sceneOf(lab(first))
-      return held(judgeConditions(sceneOf(lab(spec), {}, { boots }), [], {}).findings)
+      const { boots } = contextOf(lab(first))
+      return held(judgeConditions(contextOf(lab(spec), {}, { boots }), [], {}).findings)
     }
     expect(later(copy(many), copy([made('qmrestore')]))).toEqual([])
     expect(later(copy(many), { guests: [] })).toEqual([])

@@ -3,7 +3,7 @@ import { backupRules } from './backup-rules.ts'
 import { guestRules } from './guest-rules.ts'
 import { nodeRules } from './node-rules.ts'
 import { quorumRules } from './quorum-rules.ts'
-import type { Held, Rule, Scene } from './rule.ts'
+import type { ActiveCondition, Rule, RuleContext } from './rule.ts'
 import { storageRules } from './storage-rules.ts'
 import { upkeepRules } from './upkeep-rules.ts'
 
@@ -17,13 +17,13 @@ const RULES: readonly Rule[] = [
 ]
 
 /** The current status of one alert, in the form of an `observed` input. */
-export type Finding = {
+export type AlertObservation = {
   readonly name: ClusterAlert
   /** The subject, as `CLUSTER` or `CLUSTER/NAME`. */
   readonly subject: string
   readonly holds: boolean
   readonly sentence: string
-  readonly labels?: Held['labels']
+  readonly labels?: ActiveCondition['labels']
 }
 
 /** An alert that has been raised and not yet cleared. */
@@ -32,39 +32,41 @@ export type OpenAlert = { readonly name: string; readonly subject: string; reado
 /** The ID of the latest occurrence, by alert and subject, for alerts that are reported again on each occurrence. */
 export type Episodes = Readonly<Record<string, string>>
 
-export type Findings = { readonly findings: readonly Finding[]; readonly episodes: Episodes }
+export type Findings = { readonly findings: readonly AlertObservation[]; readonly episodes: Episodes }
 
 /**
  * Returns the conditions that are true now, and the `open` alerts whose conditions are known to be false. Alerts that
  * cannot be evaluated for lack of fresh data are omitted and so stay unchanged.
  */
-export function judgeConditions(scene: Scene, open: readonly OpenAlert[], episodes: Episodes = {}): Findings {
-  const { cluster } = scene.model
+export function judgeConditions(context: RuleContext, open: readonly OpenAlert[], episodes: Episodes = {}): Findings {
+  const { cluster } = context.model
   const mine = open.filter(({ subject }) => subject === cluster || subject.startsWith(`${cluster}/`))
   const known = new Map(mine.map((alert) => [`${alert.name}/${alert.subject}`, alert]))
-  const findings: Finding[] = []
+  const findings: AlertObservation[] = []
   const current: Record<string, string> = {}
   for (const rule of RULES) {
     const held = new Set<string>()
-    for (const each of rule.holding(scene)) {
+    for (const each of rule.holding(context)) {
       const subject = subjectOf(cluster, each.subject)
       held.add(subject)
       const key = `${rule.name}/${subject}`
       if (each.episode !== undefined) current[key] = each.episode
-      findings.push(...findingsOf(rule, subject, restingIn(scene, rule, each), known.get(key), episodes[key]))
+      findings.push(
+        ...findingsOf(rule, subject, withPowerFailureSuppression(context, rule, each), known.get(key), episodes[key]),
+      )
     }
     for (const { name, subject } of mine) {
       if (name !== rule.name || held.has(subject)) continue
       const within = subject.slice(cluster.length + 1)
-      if (rule.isKnown(scene, within))
-        findings.push({ name: rule.name, subject, holds: false, sentence: rule.over(within, scene) })
+      if (rule.isKnown(context, within))
+        findings.push({ name: rule.name, subject, holds: false, sentence: rule.over(within, context) })
     }
   }
   return { findings, episodes: current }
 }
 
 /** The alerts that an orderly shutdown during a power failure, and the restart after it, would trigger. */
-const BY_POWER_FAILURE: ReadonlySet<ClusterAlert> = new Set([
+const CAUSED_BY_POWER_FAILURE: ReadonlySet<ClusterAlert> = new Set([
   'PveNodeOffline',
   'PveQuorumLost',
   'PveMarginZero',
@@ -78,24 +80,24 @@ const BY_POWER_FAILURE: ReadonlySet<ClusterAlert> = new Set([
   'PveGuestNotStarted',
 ])
 
-function restingIn({ clues }: Scene, { name }: Rule, held: Held): Held {
-  const suppressedBy = held.suppressedBy ?? (BY_POWER_FAILURE.has(name) ? clues.powerFailure : undefined)
+function withPowerFailureSuppression({ clues }: RuleContext, { name }: Rule, held: ActiveCondition): ActiveCondition {
+  const suppressedBy = held.suppressedBy ?? (CAUSED_BY_POWER_FAILURE.has(name) ? clues.powerFailure : undefined)
   return suppressedBy === undefined ? held : { ...held, suppressedBy }
 }
 
 function findingsOf(
   rule: Rule,
   subject: string,
-  held: Held,
+  held: ActiveCondition,
   open: OpenAlert | undefined,
   before: string | undefined,
-): Finding[] {
+): AlertObservation[] {
   const { name } = rule
   if (held.suppressedBy !== undefined) {
     // Suppression leaves a firing alert alone, because its cause was real. A pending alert is reset.
     return open === undefined || open.firing ? [] : [{ name, subject, holds: false, sentence: held.suppressedBy }]
   }
-  const holds: Finding = {
+  const holds: AlertObservation = {
     name,
     subject,
     holds: true,

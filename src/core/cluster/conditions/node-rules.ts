@@ -1,32 +1,40 @@
-import { spell } from '../../phrase.ts'
+import { durationText } from '../../phrase.ts'
 import type { RebootVerdict } from '../../reboots/types.ts'
 import { elapsedMs } from '../../time.ts'
 import { SHUT_DOWN_MS } from '../clean-stops.ts'
 import { guestName } from '../guest-duty.ts'
 import type { NodeModel } from '../model-types.ts'
-import { byBelievedView, guestOutcome, guestWith, type Held, nodeOutcome, type Rule, type Scene } from './rule.ts'
+import {
+  type ActiveCondition,
+  findGuestById,
+  guestOutcome,
+  hasTrustedView,
+  nodeOutcome,
+  type Rule,
+  type RuleContext,
+} from './rule.ts'
 
 /** A node that was rebooted on purpose has this long to come back before an alert fires. */
 const REBOOT_MS = 600_000
 
 const nodeOffline: Rule = {
   name: 'PveNodeOffline',
-  holding(scene) {
-    return scene.model.nodes
+  holding(context) {
+    return context.model.nodes
       .filter(({ online, nodeId }) => online === false && nodeId !== undefined)
       .map(
-        (node): Held => ({
+        (node): ActiveCondition => ({
           subject: node.name,
-          sentence: offline(node, scene),
-          suppressedBy: awayOnPurpose(node, scene),
+          sentence: offline(node, context),
+          suppressedBy: plannedAbsenceReason(node, context),
         }),
       )
   },
-  isKnown: byBelievedView,
+  isKnown: hasTrustedView,
   over: nodeOutcome(({ name }) => `${name} is back online.`),
 }
 
-function offline({ name, standing }: NodeModel, { model, stops }: Scene): string {
+function offline({ name, standing }: NodeModel, { model, stops }: RuleContext): string {
   const { agreement, margin } = model
   const left = margin === undefined ? '' : ` ${marginLeft(margin.survivesFailures)}`
   const how = stops[name]?.kind === 'shut-down' ? ' It was shut down cleanly.' : ''
@@ -39,7 +47,10 @@ function marginLeft(failures: number): string {
   return `The cluster can lose ${failures} more ${failures === 1 ? 'node' : 'nodes'} and keep quorum.`
 }
 
-export function awayOnPurpose({ name, inMaintenance }: NodeModel, { model, stops, clues }: Scene): string | undefined {
+export function plannedAbsenceReason(
+  { name, inMaintenance }: NodeModel,
+  { model, stops, clues }: RuleContext,
+): string | undefined {
   if (clues.inHands?.includes(name) === true) return `${name} is in maintenance or was switched off on purpose.`
   if (inMaintenance) return `${name} is in maintenance mode in Proxmox.`
   const stop = stops[name]
@@ -62,7 +73,7 @@ const haError: Rule = {
       .filter(({ state }) => state === 'error')
       .map(({ sid, node }) => ({
         subject: guestOf(sid),
-        sentence: `HA has given up on ${guestName(guestWith(model, guestOf(sid)) ?? { id: sid, name: '' })} on ${node} (state error). Fix the cause, then set its HA state to disabled and back to started.`,
+        sentence: `HA has given up on ${guestName(findGuestById(model, guestOf(sid)) ?? { id: sid, name: '' })} on ${node} (state error). Fix the cause, then set its HA state to disabled and back to started.`,
       })),
   isKnown: ({ model: { ha, trusted } }) => trusted && ha?.fresh === true,
   over: guestOutcome((name) => `HA no longer reports an error for ${name}.`),
@@ -102,20 +113,22 @@ const fenceCountdown: Rule = {
     if (online === false) return `${over}, and the node is offline.`
     // The uptime shows whether the node was reset, but only if it is current.
     if (online !== true || own?.fresh !== true) return `${over}.`
-    return `${over}. The node is online, and has been up for ${spell(own.value.uptimeS * 1000)}.`
+    return `${over}. The node is online, and has been up for ${durationText(own.value.uptimeS * 1000)}.`
   }),
 }
 
 /** How long the alert about a reboot keeps firing. */
-const NEWS_MS = 3_600_000
+const REBOOT_ALERT_MS = 3_600_000
 /** Intentional reboots trigger no alert. */
-const WANTED = new Set(['clean-reboot', 'clean-shutdown', 'update', 'own-cycle'])
+const INTENTIONAL_CAUSES = new Set(['clean-reboot', 'clean-shutdown', 'update', 'own-cycle'])
 
 const nodeRebooted: Rule = {
   name: 'PveNodeRebooted',
   holding: ({ model, clues }) =>
     Object.entries(clues.reboots ?? {})
-      .filter(([, { at, verdict }]) => elapsedMs(at, model.at) <= NEWS_MS && !WANTED.has(verdict.cause))
+      .filter(
+        ([, { at, verdict }]) => elapsedMs(at, model.at) <= REBOOT_ALERT_MS && !INTENTIONAL_CAUSES.has(verdict.cause),
+      )
       .map(([node, { at, verdict }]) => ({
         subject: node,
         sentence: rebooted(node, verdict),

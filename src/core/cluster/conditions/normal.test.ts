@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { config, guest, job, type LabSpec, lab, NOW_S, nodeStatus, read, storage, task } from '../testing/lab.ts'
-import { findingsIn, held, sceneOf } from '../testing/scene.ts'
+import { contextOf, findingsIn, held } from '../testing/scene.ts'
 import { cutOff3, onboot, stopped } from '../testing/situations.ts'
 import type { Backups } from '../types.ts'
 import { judgeConditions } from './judge.ts'
@@ -23,7 +23,7 @@ describe('normal operation', () => {
     const spec = { guests: [guest(100, 'pve1', more)], view: uncovered(jobs) ?? {} }
     expect(held(findingsIn(spec))).toEqual([])
     // The metrics use the same value as the rules.
-    expect(sceneOf(lab(spec)).model.guests[0]?.backedUp).toBeUndefined()
+    expect(contextOf(lab(spec)).model.guests[0]?.backedUp).toBeUndefined()
   })
 
   it('a guest that is excluded only by a disabled job is still reported as not backed up', () => {
@@ -76,9 +76,9 @@ describe('normal operation', () => {
   it('the vote lost to an intentional reboot is not reported, but one lost to a crash is', () => {
     const without3 = { sees: ['pve1', 'pve2'] }
     const dead3 = { pve1: without3, pve2: without3, pve3: { noReply: true } }
-    const going = sceneOf(lab({ tasks: [task('stopall', 'pve3')], configs: { 'qemu/100': config() } }))
-    const scene = sceneOf(lab({ specs: dead3 }), {}, { stops: going.stops })
-    expect(held(judgeConditions(scene, []).findings)).toEqual(['PveVotesMissing home'])
+    const going = contextOf(lab({ tasks: [task('stopall', 'pve3')], configs: { 'qemu/100': config() } }))
+    const context = contextOf(lab({ specs: dead3 }), {}, { stops: going.stops })
+    expect(held(judgeConditions(context, []).findings)).toEqual(['PveVotesMissing home'])
     expect(held(findingsIn({ specs: dead3 }))).toContain('PveMarginZero home')
   })
 })

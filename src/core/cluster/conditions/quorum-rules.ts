@@ -3,8 +3,8 @@ import type { QuorumMargin } from '../../state/features/update-observation.ts'
 import { reportedMargin } from '../margin.ts'
 import type { ClusterModel, NodeModel } from '../model-types.ts'
 import { DAEMON_STOPPED } from '../qdevice.ts'
-import { awayOnPurpose } from './node-rules.ts'
-import { byBelievedView, type Held, nodeOutcome, type Rule, type Scene } from './rule.ts'
+import { plannedAbsenceReason } from './node-rules.ts'
+import { type ActiveCondition, hasTrustedView, nodeOutcome, type Rule, type RuleContext } from './rule.ts'
 
 const CLUSTER = ''
 
@@ -28,7 +28,7 @@ const quorumLost: Rule = {
     }
     return without.map(({ node, sees }) => ({
       subject: node,
-      sentence: `${node} has lost quorum: ${seeing(node, sees)}. ${fate(model, node)}`,
+      sentence: `${node} has lost quorum: ${describePeersSeen(node, sees)}. ${describeFenceRisk(model, node)}`,
       suppressedBy: hasJustBooted(model, node) ? `${node} has just booted.` : undefined,
     }))
   },
@@ -36,12 +36,12 @@ const quorumLost: Rule = {
     subject === CLUSTER
       ? model.trusted
       : model.agreement.views[subject]?.standing === 'fresh' || (model.trusted && isAway(model, subject)),
-  over: (subject, scene) =>
+  over: (subject, context) =>
     subject === CLUSTER
       ? 'The cluster has quorum again.'
       : nodeOutcome(({ name, standing }) =>
           standing === 'fresh' ? `${name} has quorum again.` : `${name} is now offline.`,
-        )(subject, scene),
+        )(subject, context),
 }
 
 /** After a boot, the API of a node responds before corosync has found the other nodes. */
@@ -51,12 +51,12 @@ function hasJustBooted({ nodes }: ClusterModel, node: string): boolean {
   return (nodes.find(({ name }) => name === node)?.uptimeS ?? JOINING_S) < JOINING_S
 }
 
-function seeing(node: string, sees: readonly string[]): string {
+function describePeersSeen(node: string, sees: readonly string[]): string {
   const others = sees.filter((each) => each !== node)
   return others.length === 0 ? 'it sees no other node' : `it sees only ${list(others)}`
 }
 
-function fate({ nodes }: ClusterModel, node: string): string {
+function describeFenceRisk({ nodes }: ClusterModel, node: string): string {
   const active = nodes.find(({ name }) => name === node)?.lrm?.watchdog === 'active'
   return active
     ? 'HA is active on it: unless it regains quorum within a minute, its watchdog resets it.'
@@ -71,42 +71,48 @@ function isAway({ nodes, agreement }: ClusterModel, node: string): boolean {
 
 const marginZero: Rule = {
   name: 'PveMarginZero',
-  holding(scene) {
-    const { nodes } = scene.model
-    const margin = reportedMargin(scene.model)
+  holding(context) {
+    const { nodes } = context.model
+    const margin = reportedMargin(context.model)
     // A single node or a two-node cluster without a QDevice never has a margin. The audit reports that instead.
-    if (margin === undefined || nodes.length < 2 || margin.survivesFailures > 0 || isAllOfTwo(margin, nodes)) return []
+    if (
+      margin === undefined ||
+      nodes.length < 2 ||
+      margin.survivesFailures > 0 ||
+      isCompleteTwoNodeCluster(margin, nodes)
+    )
+      return []
     const away = nodes.filter(({ online }) => online === false)
     const votes = `it has ${margin.presentVotes} of ${margin.expectedVotes} votes and needs ${margin.neededVotes}`
     return [
       {
         subject: CLUSTER,
-        sentence: `Cluster ${scene.model.cluster} loses quorum if one more node fails: ${votes}.`,
+        sentence: `Cluster ${context.model.cluster} loses quorum if one more node fails: ${votes}.`,
         // An operator who reboots the nodes one by one already knows about the reduced margin.
-        suppressedBy: away.length === 0 ? qdeviceAwayOnPurpose(scene) : allOnPurpose(away, scene),
+        suppressedBy: away.length === 0 ? qdeviceAwayOnPurpose(context) : allOnPurpose(away, context),
       },
     ]
   },
-  isKnown: byBelievedView,
+  isKnown: hasTrustedView,
   over: (_subject, { model }) =>
     (reportedMargin(model)?.survivesFailures ?? 0) > 0
       ? 'The cluster can survive a node failure again.'
       : 'All votes are present, but the cluster is too small to survive a node failure.',
 }
 
-function isAllOfTwo({ qdevice, missingVotes }: QuorumMargin, nodes: readonly NodeModel[]): boolean {
+function isCompleteTwoNodeCluster({ qdevice, missingVotes }: QuorumMargin, nodes: readonly NodeModel[]): boolean {
   return qdevice === 'none' && missingVotes === 0 && nodes.length === 2
 }
 
-function allOnPurpose(away: readonly NodeModel[], scene: Scene): string | undefined {
-  const reasons = away.map((node) => awayOnPurpose(node, scene))
+function allOnPurpose(away: readonly NodeModel[], context: RuleContext): string | undefined {
+  const reasons = away.map((node) => plannedAbsenceReason(node, context))
   return reasons.every((reason) => reason !== undefined) ? reasons.join(' ') : undefined
 }
 
 const qdeviceDown: Rule = {
   name: 'PveQDeviceDown',
-  holding(scene) {
-    const { qdevice, trusted, margin } = scene.model
+  holding(context) {
+    const { qdevice, trusted, margin } = context.model
     if (!trusted || qdevice?.fresh !== true || qdevice.value.state !== 'failed') return []
     const { host, words } = qdevice.value
     const effect =
@@ -116,8 +122,8 @@ const qdeviceDown: Rule = {
     return [
       {
         subject: CLUSTER,
-        sentence: `${qdevice.node} has no connection to the QDevice${host === undefined ? '' : ` at ${host}`}: ${firstWords(words)}. ${effect}`,
-        suppressedBy: qdeviceAwayOnPurpose(scene),
+        sentence: `${qdevice.node} has no connection to the QDevice${host === undefined ? '' : ` at ${host}`}: ${withoutPollTime(words)}. ${effect}`,
+        suppressedBy: qdeviceAwayOnPurpose(context),
       },
     ]
   },
@@ -127,7 +133,7 @@ const qdeviceDown: Rule = {
 }
 
 /** A node stops corosync-qdevice early in its shutdown, and reconnects only some time after it boots. */
-function qdeviceAwayOnPurpose({ model, stops, clues }: Scene): string | undefined {
+function qdeviceAwayOnPurpose({ model, stops, clues }: RuleContext): string | undefined {
   if (model.qdevice?.value.state !== 'failed') return undefined
   const { node, value } = model.qdevice
   if (hasJustBooted(model, node)) return `${node} has just booted.`
@@ -136,7 +142,7 @@ function qdeviceAwayOnPurpose({ model, stops, clues }: Scene): string | undefine
 }
 
 /** Strips the time of the last poll from the QDevice status, because it changes constantly. */
-function firstWords(words: string): string {
+function withoutPollTime(words: string): string {
   return words.split(',')[0] ?? words
 }
 
@@ -156,13 +162,13 @@ const votesMissing: Rule = {
       },
     ]
   },
-  isKnown: byBelievedView,
+  isKnown: hasTrustedView,
   over: () => 'All votes are present.',
 }
 
 const viewsDisagree: Rule = {
   name: 'PveViewsDisagree',
-  holding({ model }): Held[] {
+  holding({ model }): ActiveCondition[] {
     const { agreement, nodes } = model
     if (agreement.differences.length === 0) return []
     const isJoining = agreement.splitBrain === undefined && nodes.some(({ name }) => hasJustBooted(model, name))
@@ -180,14 +186,14 @@ const viewsDisagree: Rule = {
 }
 
 /** Reports whether any poll has succeeded or failed since startup. Nothing is known before that. */
-function isAsked({ agreement, unreached }: ClusterModel): boolean {
+function hasBeenPolled({ agreement, unreached }: ClusterModel): boolean {
   return Object.keys(agreement.views).length + Object.keys(unreached).length > 0
 }
 
 const viewStale: Rule = {
   name: 'PveViewStale',
   holding({ model, stops, clues }) {
-    if (!isAsked(model)) return []
+    if (!hasBeenPolled(model)) return []
     const fresh = Object.values(model.agreement.views).some(
       ({ standing }) => standing === 'fresh' || standing === 'no-quorum',
     )
@@ -201,7 +207,7 @@ const viewStale: Rule = {
     }
     return model.nodes
       .filter((node) => node.online === true && isNotResponding(node, model))
-      .map((node): Held => {
+      .map((node): ActiveCondition => {
         const onPurpose = stops[node.name] !== undefined || clues.inHands?.includes(node.name) === true
         return {
           subject: node.name,
@@ -210,13 +216,13 @@ const viewStale: Rule = {
         }
       })
   },
-  isKnown: ({ model }, subject) => (subject === CLUSTER ? isAsked(model) : model.trusted),
-  over(subject, scene) {
+  isKnown: ({ model }, subject) => (subject === CLUSTER ? hasBeenPolled(model) : model.trusted),
+  over(subject, context) {
     if (subject === CLUSTER) return 'The cluster reports its status again.'
     return nodeOutcome(({ name, online, standing }) => {
       if (standing === 'fresh' || standing === 'no-quorum') return `${name} reports its status again.`
       return online === true ? `${name} is no longer polled.` : `${name} is now offline.`
-    })(subject, scene)
+    })(subject, context)
   },
 }
 

@@ -8,7 +8,7 @@ import { guestName } from '../guest-duty.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../model-types.ts'
 
 /** Information about the cluster from other components. A missing field means that nothing is known. */
-export type Clues = {
+export type ExternalFacts = {
   /** The nodes that are about to be reset, according to their live journals. */
   readonly fences?: Readonly<Record<string, { readonly at: At; readonly sentence: string }>>
   /** The last classified reboot of each node. */
@@ -20,15 +20,15 @@ export type Clues = {
 }
 
 /** All inputs that a rule may use. */
-export type Scene = {
+export type RuleContext = {
   readonly model: ClusterModel
   readonly boots: BootMemory
   readonly stops: StopSigns
-  readonly clues: Clues
+  readonly clues: ExternalFacts
 }
 
 /** A condition that is currently true for one subject. The subject is empty for the cluster itself. */
-export type Held = {
+export type ActiveCondition = {
   readonly subject: string
   /** The description for users. It must not contain ages, so that it changes only when the facts do. */
   readonly sentence: string
@@ -43,45 +43,47 @@ export type Held = {
 /** A level-triggered rule that evaluates one alert for all subjects. */
 export type Rule = {
   readonly name: ClusterAlert
-  holding(scene: Scene): readonly Held[]
+  holding(context: RuleContext): readonly ActiveCondition[]
   /**
    * Reports whether there is fresh data to show that the condition is false for a subject that `holding` did not
    * return. If there is none, the alert stays unchanged.
    */
-  isKnown(scene: Scene, subject: string): boolean
+  isKnown(context: RuleContext, subject: string): boolean
   /** Describes how the alert ended. It is called only if `isKnown` is true. */
-  over(subject: string, scene: Scene): string
+  over(subject: string, context: RuleContext): string
 }
 
 /** The `isKnown` function for rules that depend only on the trusted view. */
-export function byBelievedView({ model }: Scene): boolean {
+export function hasTrustedView({ model }: RuleContext): boolean {
   return model.trusted
 }
 
-export function guestWith({ guests }: ClusterModel, id: string): GuestModel | undefined {
+export function findGuestById({ guests }: ClusterModel, id: string): GuestModel | undefined {
   return guests.find((guest) => guest.id === id)
 }
 
 /**
  * Reports whether the guest list is current and from a quorate node, so that an unlisted guest must have been removed.
  */
-export function knowsGuests({ model }: Scene): boolean {
+export function isGuestListFresh({ model }: RuleContext): boolean {
   return model.trusted && model.sections.resources?.fresh === true
 }
 
 /** Builds the `over` function of a guest alert. `describe` is called only if the guest still exists. */
 export function guestOutcome(describe: (name: string, guest: GuestModel) => string): Rule['over'] {
-  return (id, scene) => {
-    const guest = guestWith(scene.model, id)
+  return (id, context) => {
+    const guest = findGuestById(context.model, id)
     if (guest !== undefined) return describe(guestName(guest), guest)
-    return knowsGuests(scene) ? `Guest ${id} was removed.` : `The problem with guest ${id} is no longer reported.`
+    return isGuestListFresh(context)
+      ? `Guest ${id} was removed.`
+      : `The problem with guest ${id} is no longer reported.`
   }
 }
 
 /** Builds the `over` function of a node alert. `describe` is called only if the node is still in the cluster. */
-export function nodeOutcome(describe: (node: NodeModel, scene: Scene) => string): Rule['over'] {
-  return (name, scene) => {
-    const node = scene.model.nodes.find((each) => each.name === name)
-    return node?.nodeId === undefined ? `${name} was removed from the cluster.` : describe(node, scene)
+export function nodeOutcome(describe: (node: NodeModel, context: RuleContext) => string): Rule['over'] {
+  return (name, context) => {
+    const node = context.model.nodes.find((each) => each.name === name)
+    return node?.nodeId === undefined ? `${name} was removed from the cluster.` : describe(node, context)
   }
 }

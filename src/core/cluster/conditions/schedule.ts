@@ -3,13 +3,13 @@ const HOUR_S = 3600
 const DAY_S = 24 * HOUR_S
 
 /** The default schedule of a replication job. */
-const USUAL = '*/15'
+const DEFAULT_SCHEDULE = '*/15'
 
 /**
  * Estimates the longest gap in seconds between two runs of a Proxmox calendar event, to decide when a job is overdue.
  * Unrecognized schedules count as daily.
  */
-export function intervalS(schedule = USUAL): number {
+export function intervalS(schedule = DEFAULT_SCHEDULE): number {
   const words = schedule.trim().toLowerCase()
   const named = NAMED[words]
   if (named !== undefined) return named

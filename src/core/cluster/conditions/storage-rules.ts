@@ -1,5 +1,5 @@
 import type { ClusterModel, StorageModel } from '../model-types.ts'
-import type { Held, Rule, Scene } from './rule.ts'
+import type { ActiveCondition, Rule, RuleContext } from './rule.ts'
 
 const FULL_RATIO = 0.9
 
@@ -8,19 +8,19 @@ function subjectOf({ storage, node, shared }: StorageModel): string {
   return shared ? storage : `${node}/${storage}`
 }
 
-function ofSubject({ storages }: ClusterModel, subject: string): readonly StorageModel[] {
+function storagesOfSubject({ storages }: ClusterModel, subject: string): readonly StorageModel[] {
   return storages.filter(
     (storage) => subjectOf(storage) === subject || `${storage.node}/${storage.storage}` === subject,
   )
 }
 
-const where = ({ storage, node, shared }: StorageModel) =>
+const storageLabel = ({ storage, node, shared }: StorageModel) =>
   shared ? `Shared storage ${storage}` : `Storage ${storage} on ${node}`
 
 /** Builds the `over` function of a storage alert. `recovered` describes a storage that is active. */
 function storageOutcome(recovered: string): Rule['over'] {
   return (subject, { model }) => {
-    const storages = ofSubject(model, subject)
+    const storages = storagesOfSubject(model, subject)
     if (storages.length === 0) return `Storage ${subject} is no longer enabled.`
     return `Storage ${subject} is ${storages.some(({ active }) => active === true) ? recovered : 'inactive'}.`
   }
@@ -29,12 +29,12 @@ function storageOutcome(recovered: string): Rule['over'] {
 const storageFull: Rule = {
   name: 'PveStorageFull',
   holding({ model: { storages } }) {
-    const full = new Map<string, Held>()
+    const full = new Map<string, ActiveCondition>()
     for (const each of storages) {
       const ratio = each.totalBytes > 0 ? each.usedBytes / each.totalBytes : 0
       if (each.active !== true || ratio <= FULL_RATIO || full.has(subjectOf(each))) continue
       const percent = Math.floor(ratio * 100)
-      full.set(subjectOf(each), { subject: subjectOf(each), sentence: `${where(each)} is ${percent} % full.` })
+      full.set(subjectOf(each), { subject: subjectOf(each), sentence: `${storageLabel(each)} is ${percent} % full.` })
     }
     return [...full.values()]
   },
@@ -44,18 +44,18 @@ const storageFull: Rule = {
 
 const storageInactive: Rule = {
   name: 'PveStorageInactive',
-  holding(scene) {
-    const { model } = scene
-    const held = new Map<string, Held>()
+  holding(context) {
+    const { model } = context
+    const held = new Map<string, ActiveCondition>()
     for (const each of model.storages) {
       if (each.active !== false) continue
-      const everywhere = each.shared && ofSubject(model, each.storage).every(({ active }) => active !== true)
+      const everywhere = each.shared && storagesOfSubject(model, each.storage).every(({ active }) => active !== true)
       const subject = everywhere ? each.storage : `${each.node}/${each.storage}`
       const sentence = everywhere
         ? `Shared storage ${each.storage} is inactive on every responding node.`
         : `Storage ${each.storage} is inactive on ${each.node}.`
-      const those = everywhere ? ofSubject(model, each.storage) : [each]
-      held.set(subject, { subject, sentence, suppressedBy: resting(each, those, scene) })
+      const those = everywhere ? storagesOfSubject(model, each.storage) : [each]
+      held.set(subject, { subject, sentence, suppressedBy: suppressionReason(each, those, context) })
     }
     return [...held.values()]
   },
@@ -64,16 +64,17 @@ const storageInactive: Rule = {
 }
 
 /** A file server or a slowly imported pool may come up after the node, and is given this long to do so. */
-const COMES_UP_S = 600
+const STORAGE_GRACE_S = 600
 
 /** Explains why a storage is expected to be inactive: its node is in maintenance, shutting down or booting. */
-function resting(
+function suppressionReason(
   { node, shared }: StorageModel,
   those: readonly StorageModel[],
-  { model: { nodes }, stops, clues }: Scene,
+  { model: { nodes }, stops, clues }: RuleContext,
 ): string | undefined {
   const isOnTheWay = (name: string): boolean =>
-    stops[name] !== undefined || (nodes.find((each) => each.name === name)?.uptimeS ?? COMES_UP_S) < COMES_UP_S
+    stops[name] !== undefined ||
+    (nodes.find((each) => each.name === name)?.uptimeS ?? STORAGE_GRACE_S) < STORAGE_GRACE_S
   if (those.every((each) => isOnTheWay(each.node))) return `${node} is shutting down or has just booted.`
   if (shared) return undefined
   const isInHands = clues.inHands?.includes(node) === true
@@ -85,7 +86,7 @@ function resting(
 /** Reports whether some node recently reported the state of a storage, or no node lists it any more. */
 function isReported(model: ClusterModel, subject: string): boolean {
   if (!model.trusted || model.sections.resources?.fresh !== true) return false
-  const those = ofSubject(model, subject)
+  const those = storagesOfSubject(model, subject)
   return those.length === 0 || those.some(({ active }) => active !== undefined)
 }
 

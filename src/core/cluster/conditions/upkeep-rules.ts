@@ -1,10 +1,13 @@
-import { list, spell } from '../../phrase.ts'
+import { durationText, list } from '../../phrase.ts'
 import type { ClusterModel, NodeModel } from '../model-types.ts'
 import type { ApiFailure } from '../types.ts'
-import { type Held, nodeOutcome, type Rule } from './rule.ts'
+import { type ActiveCondition, nodeOutcome, type Rule } from './rule.ts'
 
 /** Returns a condition for each node for which `say` returns a sentence. */
-function ofNodes(nodes: readonly NodeModel[], say: (node: NodeModel) => string | undefined): Held[] {
+function conditionsPerNode(
+  nodes: readonly NodeModel[],
+  say: (node: NodeModel) => string | undefined,
+): ActiveCondition[] {
   return nodes.flatMap((node) => {
     const sentence = say(node)
     return sentence === undefined ? [] : [{ subject: node.name, sentence }]
@@ -14,7 +17,7 @@ function ofNodes(nodes: readonly NodeModel[], say: (node: NodeModel) => string |
 const nodeOf = ({ nodes }: ClusterModel, name: string) => nodes.find((node) => node.name === name)
 
 /** The state is known if the node recently reported the field, or has been removed from the cluster. */
-function knows(field: 'updates' | 'certificates'): Rule['isKnown'] {
+function isFieldFresh(field: 'updates' | 'certificates'): Rule['isKnown'] {
   return ({ model }, subject) => {
     const node = nodeOf(model, subject)
     return node === undefined ? model.trusted : node[field]?.fresh === true
@@ -24,26 +27,26 @@ function knows(field: 'updates' | 'certificates'): Rule['isKnown'] {
 const rebootRequired: Rule = {
   name: 'PveRebootRequired',
   holding: ({ model }) =>
-    ofNodes(model.nodes, ({ name, updates, rebootRequired: needed }) =>
+    conditionsPerNode(model.nodes, ({ name, updates, rebootRequired: needed }) =>
       needed === true && updates?.fresh === true
         ? `${name} needs a reboot: it runs kernel ${updates.value.runningKernel}, but ${updates.value.newestKernel} is installed.`
         : undefined,
     ),
-  isKnown: knows('updates'),
+  isKnown: isFieldFresh('updates'),
   over: nodeOutcome(({ name }) => `${name} runs its newest kernel.`),
 }
 
 const updatesPending: Rule = {
   name: 'PveUpdatesPending',
   holding: ({ model }) =>
-    ofNodes(model.nodes, ({ name, updates }) => {
+    conditionsPerNode(model.nodes, ({ name, updates }) => {
       if (updates?.fresh !== true || updates.value.pendingUnknown === true || updates.value.pending.length === 0)
         return undefined
       const { pending } = updates.value
       return `${name} has ${pending.length} pending ${pending.length === 1 ? 'update' : 'updates'}.`
     }),
-  isKnown: (scene, subject) =>
-    knows('updates')(scene, subject) && nodeOf(scene.model, subject)?.updates?.value.pendingUnknown !== true,
+  isKnown: (context, subject) =>
+    isFieldFresh('updates')(context, subject) && nodeOf(context.model, subject)?.updates?.value.pendingUnknown !== true,
   over: nodeOutcome(({ name }) => `${name} has no pending updates.`),
 }
 
@@ -57,10 +60,10 @@ const timeSkew: Rule = {
     if (reported.length < 2) return []
     // The watchdog's own clock (offset 0) is included, and breaks the tie between two nodes.
     const middle = median([0, ...reported.map(({ clockOffsetS = 0 }) => clockOffsetS)])
-    return ofNodes(reported, ({ name, clockOffsetS = 0 }) => {
+    return conditionsPerNode(reported, ({ name, clockOffsetS = 0 }) => {
       const off = clockOffsetS - middle
       if (Math.abs(off) <= SKEW_S) return undefined
-      return `The clock of ${name} is ${off > 0 ? 'ahead of' : 'behind'} the others by more than ${spell(SKEW_S * 1000)}. Check its time service (chrony).`
+      return `The clock of ${name} is ${off > 0 ? 'ahead of' : 'behind'} the others by more than ${durationText(SKEW_S * 1000)}. Check its time service (chrony).`
     })
   },
   isKnown: ({ model }, subject) => {
@@ -83,7 +86,7 @@ const EXPIRING_S = 12 * 86_400
 const certificateExpiring: Rule = {
   name: 'PveCertificateExpiring',
   holding: ({ model }) =>
-    ofNodes(model.nodes, ({ name, certificates }) => {
+    conditionsPerNode(model.nodes, ({ name, certificates }) => {
       const nowS = model.at.wallMs / 1000
       const soon = (certificates?.fresh === true ? certificates.value : []).filter(
         ({ notAfterS }) => notAfterS - nowS < EXPIRING_S,
@@ -94,12 +97,12 @@ const certificateExpiring: Rule = {
       )
       return `On ${name}, certificate ${list(files)}. Renew with pvecm updatecerts or ACME.`
     }),
-  isKnown: knows('certificates'),
+  isKnown: isFieldFresh('certificates'),
   over: nodeOutcome(({ name }) => `The certificates of ${name} are no longer about to expire.`),
 }
 
 /** The API failures that persist until an operator fixes them. */
-const OURS: ReadonlySet<ApiFailure> = new Set([
+const PERSISTENT_FAILURES: ReadonlySet<ApiFailure> = new Set([
   'unauthorized',
   'forbidden',
   'tls',
@@ -114,13 +117,13 @@ const apiUnreadable: Rule = {
   name: 'PveApiUnreadable',
   holding({ model }) {
     const endpoints = Object.entries(model.unreached)
-      .filter(([, { code }]) => OURS.has(code))
+      .filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
       .map(([endpoint, { sentence }]) => ({
         subject: endpoint,
         sentence: `Cannot read the cluster status from ${endpoint}: ${sentence}`,
       }))
-    const nodes = ofNodes(model.nodes, ({ name, errors }) => {
-      const refused = Object.entries(errors).filter(([, { code }]) => OURS.has(code))
+    const nodes = conditionsPerNode(model.nodes, ({ name, errors }) => {
+      const refused = Object.entries(errors).filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
       if (refused.length === 0) return undefined
       const [, first] = refused[0] as (typeof refused)[number]
       return `Cannot read ${list(refused.map(([section]) => section))} from ${name}: ${first.sentence} \`proxmox-watchdog proxmox check\` shows what is missing.`

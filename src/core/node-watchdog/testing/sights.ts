@@ -1,12 +1,12 @@
 import type { DisarmRow } from '../../state/features/disarm.ts'
 import { type At, later } from '../../time.ts'
-import type { InsideFacts } from '../inside.ts'
-import type { Sight } from '../types.ts'
+import type { NodeWatchdogFacts } from '../inside.ts'
+import type { DisarmObservation } from '../types.ts'
 
 export const NOW: At = { wallMs: 1_800_000_000_000, bootId: 'ours', monoMs: 10_000_000 }
 
 /** Returns the facts of a freshly installed node, on which watchdog-mux holds softdog and has no clients. */
-export function inside(more: Partial<InsideFacts> = {}): InsideFacts {
+export function inside(more: Partial<NodeWatchdogFacts> = {}): NodeWatchdogFacts {
   return {
     root: true,
     marker: false,
@@ -21,7 +21,7 @@ export function inside(more: Partial<InsideFacts> = {}): InsideFacts {
 
 export const masked = (pid: number) => ({ 'watchdog-mux': { enabled: 'masked', active: 'inactive', pid } })
 
-export function sight(more: Partial<Sight> = {}): Sight {
+export function observation(more: Partial<DisarmObservation> = {}): DisarmObservation {
   return {
     now: NOW,
     trusted: true,

@@ -8,7 +8,7 @@ import { loadsOf, type UnitLoads } from '../../ups/battery/load.ts'
 const LOW_PERCENT = 20
 const LOW_RUNTIME_MS = 2 * 60_000
 /** The assumed time to recharge an empty battery. Manufacturers state three to eight hours. */
-export const SUPPOSED_CHARGING_MS = 5 * 3_600_000
+export const ASSUMED_CHARGING_MS = 5 * 3_600_000
 
 /** Simulates one battery in a forecast. Its energy is measured in milliseconds of runtime at the initial load. */
 export class BatteryModel {
@@ -45,7 +45,7 @@ export class BatteryModel {
   pass(ms: number, runs: (host: string) => boolean): void {
     if (this.#leftMs === undefined || this.#fullMs === undefined) return
     if (this.onBattery) this.#leftMs = Math.max(0, this.#leftMs - ms * this.#load(runs))
-    else this.#leftMs = Math.min(this.#fullMs, this.#leftMs + (ms * this.#fullMs) / SUPPOSED_CHARGING_MS)
+    else this.#leftMs = Math.min(this.#fullMs, this.#leftMs + (ms * this.#fullMs) / ASSUMED_CHARGING_MS)
   }
 
   reading(at: At, runs: (host: string) => boolean): UpsReading {

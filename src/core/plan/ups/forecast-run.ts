@@ -8,7 +8,7 @@ import type { UpsPolicy } from '../../state/ups-policy.ts'
 import { type At, later } from '../../time.ts'
 import { BatteryModel } from './battery-model.ts'
 import { SiteModel } from './site-model.ts'
-import type { Suppositions } from './types.ts'
+import type { ForecastAssumptions } from './types.ts'
 
 const SECOND = 1_000
 const READ_EVERY_MS = 5 * SECOND
@@ -16,7 +16,7 @@ const SITE_EVERY_MS = 15 * SECOND
 const SWITCHING_MS = 2 * SECOND
 const MAX_TURNS = 50
 
-type Later = { readonly atMs: number; readonly input: () => Input }
+type ScheduledInput = { readonly atMs: number; readonly input: () => Input }
 
 /** Simulates one power failure in virtual time, running the real decision code against a model of the site. */
 export class ForecastRun {
@@ -35,10 +35,10 @@ export class ForecastRun {
   #away = false
   #round: number
   #wakeAtMs: number | undefined
-  #later: Later[] = []
+  #later: ScheduledInput[] = []
   #every: { readonly ms: number; nextMs: number; readonly run: () => void }[]
 
-  constructor(state: State, policy: UpsPolicy, at: At, supposed: Suppositions) {
+  constructor(state: State, policy: UpsPolicy, at: At, supposed: ForecastAssumptions) {
     this.state = state
     this.#start = at
     this.#policy = policy

@@ -2,15 +2,15 @@ import { describe, expect, it } from 'vitest'
 import type { NightOptions, PowerNight } from '../../../../test/sim/power/power-night.ts'
 import { haTwo, MINUTE, night, three } from '../../../../test/sim/power/story.ts'
 import { forecastOutage } from './forecast.ts'
-import type { Forecast, Suppositions } from './types.ts'
+import type { Forecast, ForecastAssumptions } from './types.ts'
 
 const MS = 1_000
 
-function forecast(options: Partial<NightOptions> = {}, supposed: Suppositions = {}): Forecast {
+function forecast(options: Partial<NightOptions> = {}, supposed: ForecastAssumptions = {}): Forecast {
   return of(night(options), supposed)
 }
 
-function of(site: PowerNight, supposed: Suppositions = {}): Forecast {
+function of(site: PowerNight, supposed: ForecastAssumptions = {}): Forecast {
   const found = forecastOutage(site.state, site.now(), supposed)
   if (found === undefined) throw new Error('no UPS is configured')
   return found

@@ -1,5 +1,5 @@
-import { list, spell } from '../../phrase.ts'
-import { isIdle, isSettled } from '../../queries/plan-progress.ts'
+import { durationText, list } from '../../phrase.ts'
+import { isIdle, isShutdownOver } from '../../queries/plan-progress.ts'
 import { liveOutage } from '../../queries/supply.ts'
 import type { PowerOutage } from '../../state/features/ups.ts'
 import type { PowerSite } from '../../state/features/ups-site.ts'
@@ -7,14 +7,21 @@ import { metaOf, modeOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
 import type { At } from '../../time.ts'
-import { runningOn } from '../../ups/guests/progress.ts'
+import { runningGuestsOfHost } from '../../ups/guests/progress.ts'
 import { votesWithout } from '../../ups/ha/quorum.ts'
-import { needOf } from '../../ups/timing/budget.ts'
-import { learnedBoot, learnedGuest, learnedMs } from '../../ups/timing/learned.ts'
-import { SUPPOSED_CHARGING_MS } from './battery-model.ts'
+import { shutdownEstimateOf } from '../../ups/timing/budget.ts'
+import { bootDurationKey, guestDurationKey, measuredMs } from '../../ups/timing/learned.ts'
+import { ASSUMED_CHARGING_MS } from './battery-model.ts'
 import { ForecastRun } from './forecast-run.ts'
-import { SUPPOSED_BOOT_MS } from './site-model.ts'
-import type { Forecast, ForecastCluster, ForecastHost, ForecastMoment, ForecastUnit, Suppositions } from './types.ts'
+import { ASSUMED_BOOT_MS } from './site-model.ts'
+import type {
+  Forecast,
+  ForecastAssumptions,
+  ForecastCluster,
+  ForecastHost,
+  ForecastMoment,
+  ForecastUnit,
+} from './types.ts'
 
 const HORIZON_MS = 24 * 3_600_000
 /** By default, mains is assumed to return this long after the plan's last action. */
@@ -25,22 +32,22 @@ const IN_TIMELINE = /^(?:power-|ups-low|cycle-failed|switched-on|cycle-done)/
  * Simulates a power failure that begins now, or the rest of the current one. It uses the real decision code, but
  * changes and sends nothing. Returns undefined if no UPS is configured.
  */
-export function forecastOutage(state: State, at: At, supposed: Suppositions = {}): Forecast | undefined {
+export function forecastOutage(state: State, at: At, supposed: ForecastAssumptions = {}): Forecast | undefined {
   const { ups } = state.policy
   if (ups === undefined) return undefined
   const live = liveOutage(state)
-  const run = new ForecastRun(acting(state), ups, at, supposed)
-  const backs = play(run, live, supposed)
+  const run = new ForecastRun(inActMode(state), ups, at, supposed)
+  const backs = simulateOutage(run, live, supposed)
   return {
     isLive: live !== undefined,
     mode: modeOf(state),
-    units: run.batteries.map((battery) => unitOf(state, battery, backs)),
-    hosts: ups.hosts.map(({ host }) => hostOf(state, ups, run, host)),
+    units: run.batteries.map((battery) => forecastUnitOf(state, battery, backs)),
+    hosts: ups.hosts.map(({ host }) => forecastHostOf(state, ups, run, host)),
     clusters: clustersOf(state, ups),
     timeline: timelineOf(run, backs),
     mainsBackAfterMs: backs.backAtMs,
     ends: backs.isOver ? 'over' : 'horizon',
-    supposed: suppositions(state, ups, run, supposed),
+    supposed: describeAssumptions(state, ups, run, supposed),
   }
 }
 
@@ -48,7 +55,7 @@ export function forecastOutage(state: State, at: At, supposed: Suppositions = {}
  * Returns the state in mode `act`, because dry-run would not show the results of the actions. Alerts are cleared, since
  * a simulation notifies no one.
  */
-function acting(state: State): State {
+function inActMode(state: State): State {
   const meta = { ...metaOf(state) }
   delete (meta as { forcedDryRun?: string }).forcedDryRun
   const outages = Object.entries(state.powerOutages).map(([id, outage]) => [id, { ...outage, dryRun: false }] as const)
@@ -61,7 +68,7 @@ function acting(state: State): State {
   }
 }
 
-type Course = {
+type SimulationResult = {
   readonly isOver: boolean
   readonly backAtMs?: number
   /** The charge of each UPS when mains returns. */
@@ -70,7 +77,11 @@ type Course = {
 }
 
 /** Simulates the failure, the shutdown, the return of mains and the restart. */
-function play(run: ForecastRun, live: PowerOutage | undefined, supposed: Suppositions): Course {
+function simulateOutage(
+  run: ForecastRun,
+  live: PowerOutage | undefined,
+  supposed: ForecastAssumptions,
+): SimulationResult {
   const empty: Record<string, number> = {}
   let left: Record<string, number | undefined> = {}
   let backAtMs: number | undefined
@@ -99,15 +110,19 @@ function isAllDown(run: ForecastRun, outage: PowerOutage | undefined): boolean {
   if (outage === undefined) return false
   const going = Object.values(outage.hosts).filter(({ stage }) => stage >= 0)
   if (going.length === 0) return outage.stages.every(({ begunAt }) => begunAt !== undefined)
-  return going.every((host) => isSettled(host) || !isFed(run, host.fed.units)) && !going.every(isIdle)
+  return going.every((host) => isShutdownOver(host) || !isOnFailedUps(run, host.fed.units)) && !going.every(isIdle)
 }
 
 /** Reports whether any of the UPSes is on battery. Hosts on other UPSes stay up. */
-function isFed(run: ForecastRun, units: readonly string[]): boolean {
+function isOnFailedUps(run: ForecastRun, units: readonly string[]): boolean {
   return run.batteries.some(({ unit, onBattery }) => onBattery && units.includes(unit))
 }
 
-function unitOf(state: State, battery: ForecastRun['batteries'][number], course: Course): ForecastUnit {
+function forecastUnitOf(
+  state: State,
+  battery: ForecastRun['batteries'][number],
+  course: SimulationResult,
+): ForecastUnit {
   const { unit, loads } = battery
   const { chargePercent, runtimeMs } = state.upsNow[unit]?.heard ?? {}
   const leftPercent = course.left[unit]
@@ -124,14 +139,14 @@ function unitOf(state: State, battery: ForecastRun['batteries'][number], course:
   }
 }
 
-function hostOf(state: State, policy: UpsPolicy, run: ForecastRun, host: string): ForecastHost {
+function forecastHostOf(state: State, policy: UpsPolicy, run: ForecastRun, host: string): ForecastHost {
   const fed = policy.hosts.find((each) => each.host === host)
   const stage = policy.stages.find(({ hosts }) => hosts.includes(host))?.name
   const when = (code: string) => run.events.find((event) => event.code === code && event.host === host)?.afterMs
   const offAfterMs = when('power-node-off')
   const backAfterMs = when('power-node-back')
   return {
-    ...needOf(state, policy, fed as NonNullable<typeof fed>),
+    ...shutdownEstimateOf(state, policy, fed as NonNullable<typeof fed>),
     stage,
     offAfterMs,
     lostPowerAfterMs: run.site.lostAtMs(host),
@@ -139,7 +154,7 @@ function hostOf(state: State, policy: UpsPolicy, run: ForecastRun, host: string)
   }
 }
 
-function timelineOf(run: ForecastRun, { backAtMs, empty }: Course): readonly ForecastMoment[] {
+function timelineOf(run: ForecastRun, { backAtMs, empty }: SimulationResult): readonly ForecastMoment[] {
   const reported = run.events
     .filter(({ code }) => IN_TIMELINE.test(code))
     .map(({ afterMs, code, sentence, host }): ForecastMoment => {
@@ -157,23 +172,30 @@ function timelineOf(run: ForecastRun, { backAtMs, empty }: Course): readonly For
   return [...emptied, ...lost, ...back, ...reported].sort((a, b) => a.afterMs - b.afterMs)
 }
 
-function suppositions(state: State, policy: UpsPolicy, run: ForecastRun, supposed: Suppositions): readonly string[] {
+function describeAssumptions(
+  state: State,
+  policy: UpsPolicy,
+  run: ForecastRun,
+  supposed: ForecastAssumptions,
+): readonly string[] {
   const withoutRuntime = run.batteries.filter(({ chargePercent, unit }) => {
     return chargePercent === undefined && state.upsNow[unit]?.heard?.runtimeMs === undefined
   })
-  const unmeasured = policy.hosts.filter((fed) => !needOf(state, policy, fed).learned).map(({ host }) => host)
-  const unbooted = policy.hosts.filter(({ host }) => learnedMs(state, learnedBoot(host)) === undefined)
+  const unmeasured = policy.hosts
+    .filter((fed) => !shutdownEstimateOf(state, policy, fed).learned)
+    .map(({ host }) => host)
+  const unbooted = policy.hosts.filter(({ host }) => measuredMs(state, bootDurationKey(host)) === undefined)
   const guests = policy.hosts
-    .flatMap(({ host }) => runningOn(state, host))
-    .filter(({ cluster, guest }) => learnedMs(state, learnedGuest(cluster, guest.guest)) === undefined)
+    .flatMap(({ host }) => runningGuestsOfHost(state, host))
+    .filter(({ cluster, guest }) => measuredMs(state, guestDurationKey(cluster, guest.guest)) === undefined)
   return [
     supposed.mainsBackAfterMs === undefined
-      ? `mains is back ${spell(BACK_AFTER_MS)} after the last shutdown`
-      : `mains is back ${spell(supposed.mainsBackAfterMs)} after it failed`,
+      ? `mains is back ${durationText(BACK_AFTER_MS)} after the last shutdown`
+      : `mains is back ${durationText(supposed.mainsBackAfterMs)} after it failed`,
     ...(supposed.runtimeMs === undefined
       ? withoutRuntime.map(({ unit }) => `UPS ${unit} reports no runtime, and its battery does not run out`)
-      : [`each battery lasts ${spell(supposed.runtimeMs)} at the present load, whatever its UPS reports`]),
-    `an empty battery recharges in ${spell(SUPPOSED_CHARGING_MS)}`,
+      : [`each battery lasts ${durationText(supposed.runtimeMs)} at the present load, whatever its UPS reports`]),
+    `an empty battery recharges in ${durationText(ASSUMED_CHARGING_MS)}`,
     ...(unmeasured.length === 0
       ? []
       : [
@@ -181,7 +203,7 @@ function suppositions(state: State, policy: UpsPolicy, run: ForecastRun, suppose
         ]),
     ...(unbooted.length === 0
       ? []
-      : [`booting takes ${spell(SUPPOSED_BOOT_MS)} for ${list(unbooted.map(({ host }) => host))}`]),
+      : [`booting takes ${durationText(ASSUMED_BOOT_MS)} for ${list(unbooted.map(({ host }) => host))}`]),
     ...(run.own === undefined ? [] : [`${run.own}, which runs the watchdog, starts by itself once mains is back`]),
     'Wake-on-LAN and outlets work, and a host that lost power boots when it returns',
   ]

@@ -5,11 +5,11 @@ import { feedsOf } from '../../state/initial.ts'
 import type { PeersView, State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
 import type { At } from '../../time.ts'
-import { learnedBoot, learnedGuest, learnedMs, learnedNode } from '../../ups/timing/learned.ts'
+import { bootDurationKey, guestDurationKey, measuredMs, nodeDurationKey } from '../../ups/timing/learned.ts'
 
 /** The assumed time from power-on to the first reply, for a host whose boot has not been measured. */
-export const SUPPOSED_BOOT_MS = 3 * 60_000
-const ORDER_MS = 1_000
+export const ASSUMED_BOOT_MS = 3 * 60_000
+const COMMAND_MS = 1_000
 const HA_MS = 15_000
 const GUEST_START_MS = 10_000
 /** Guests with `onboot` start this long after their node responds. */
@@ -20,7 +20,7 @@ const STILL_ANSWERS_MS = 5_000
 type Host = { state: 'up' | 'going-down' | 'off' | 'booting'; changesAtMs?: number; outlet: boolean }
 type Guest = SiteGuest & { running?: boolean; startsAtMs?: number }
 
-export type Answered = { readonly afterMs: number; readonly end: () => ActionResult }
+export type SimulatedAction = { readonly afterMs: number; readonly end: () => ActionResult }
 
 const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
 const LOCKED: ActionResult = { outcome: 'failed', code: 'not-stopped', sentence: 'It is locked.' }
@@ -118,30 +118,32 @@ export class SiteModel {
     return Math.min(Number.POSITIVE_INFINITY, ...hosts, ...guests)
   }
 
-  carryOut(action: PlanAction, nowMs: number): Answered {
+  carryOut(action: PlanAction, nowMs: number): SimulatedAction {
     switch (action.do) {
       case 'quiet-ha':
       case 'arm-ha':
-        return done(HA_MS, () => this.#setHa(action, nowMs + HA_MS))
+        return succeedAfter(HA_MS, () => this.#setHa(action, nowMs + HA_MS))
       case 'stop-guest': {
         const locked = this.#guests.get(action.cluster)?.find(({ guest }) => guest === action.guest)?.locked
-        if (locked === true) return { afterMs: ORDER_MS, end: () => LOCKED }
-        const tookMs = learnedMs(this.#state, learnedGuest(action.cluster, action.guest)) ?? action.timeoutMs
-        return done(Math.min(tookMs, action.timeoutMs), () => this.#setGuest(action.cluster, action.guest, false))
+        if (locked === true) return { afterMs: COMMAND_MS, end: () => LOCKED }
+        const tookMs = measuredMs(this.#state, guestDurationKey(action.cluster, action.guest)) ?? action.timeoutMs
+        return succeedAfter(Math.min(tookMs, action.timeoutMs), () =>
+          this.#setGuest(action.cluster, action.guest, false),
+        )
       }
       case 'start-guest':
-        return done(GUEST_START_MS, () => this.#setGuest(action.cluster, action.guest, true))
+        return succeedAfter(GUEST_START_MS, () => this.#setGuest(action.cluster, action.guest, true))
       case 'shutdown-node':
-        return done(ORDER_MS, () => this.#shutDown(action.host, nowMs))
+        return succeedAfter(COMMAND_MS, () => this.#shutDown(action.host, nowMs))
       case 'wake':
-        return done(ORDER_MS, () => {
+        return succeedAfter(COMMAND_MS, () => {
           const isHeard = action.mac !== undefined || this.#isWokenByNode(action.host)
           if (isHeard && this.#hosts.get(action.host)?.state === 'off') this.boot(action.host, nowMs)
         })
       case 'replicate':
-        return done(ORDER_MS, () => this.#replicate(action))
+        return succeedAfter(COMMAND_MS, () => this.#replicate(action))
       case 'ceph-flags':
-        return done(ORDER_MS, () => {})
+        return succeedAfter(COMMAND_MS, () => {})
     }
   }
 
@@ -215,14 +217,14 @@ export class SiteModel {
   }
 
   #downMs(host: string): number {
-    return learnedMs(this.#state, learnedNode(host)) ?? this.#policy.nodeDownMs
+    return measuredMs(this.#state, nodeDurationKey(host)) ?? this.#policy.nodeDownMs
   }
 
   #shutDown(host: string, nowMs: number): void {
     const known = this.#hosts.get(host)
     if (known?.state !== 'up') return
     known.state = 'going-down'
-    known.changesAtMs = nowMs + ORDER_MS + this.#downMs(host)
+    known.changesAtMs = nowMs + COMMAND_MS + this.#downMs(host)
   }
 
   /** Starts booting a host after an ON or a Wake-on-LAN packet. It responds once its boot time has passed. */
@@ -230,7 +232,7 @@ export class SiteModel {
     const known = this.#hosts.get(host)
     if (known === undefined) return
     known.state = 'booting'
-    known.changesAtMs = nowMs + (learnedMs(this.#state, learnedBoot(host)) ?? SUPPOSED_BOOT_MS)
+    known.changesAtMs = nowMs + (measuredMs(this.#state, bootDurationKey(host)) ?? ASSUMED_BOOT_MS)
   }
 
   #up(name: string, host: Host, nowMs: number): void {
@@ -276,7 +278,7 @@ export class SiteModel {
   }
 }
 
-function done(afterMs: number, act: () => void): Answered {
+function succeedAfter(afterMs: number, act: () => void): SimulatedAction {
   return {
     afterMs,
     end: () => {

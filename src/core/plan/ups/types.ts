@@ -1,8 +1,8 @@
 import type { EventCode } from '../../codes.ts'
-import type { HostNeed } from '../../ups/timing/budget.ts'
+import type { ShutdownEstimate } from '../../ups/timing/budget.ts'
 
 /** The assumptions of a forecast, which are listed in its output. */
-export type Suppositions = {
+export type ForecastAssumptions = {
   /** The UPSes that lose mains power. The default is all of them. */
   readonly units?: readonly string[]
   /** The duration of the power failure. By default, mains returns after the shutdown has finished. */
@@ -52,7 +52,7 @@ export type ForecastUnit = {
   readonly emptyAfterMs?: number
 }
 
-export type ForecastHost = HostNeed & {
+export type ForecastHost = ShutdownEstimate & {
   readonly stage?: string
   readonly offAfterMs?: number
   /** The time at which the host lost power while still running. */

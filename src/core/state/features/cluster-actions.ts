@@ -1,4 +1,4 @@
-import { list, spell } from '../../phrase.ts'
+import { durationText, list } from '../../phrase.ts'
 import type { At } from '../../time.ts'
 
 /**
@@ -7,9 +7,9 @@ import type { At } from '../../time.ts'
  */
 export type ClusterAction =
   /** Makes HA release the node watchdogs, and completes once that is verified. */
-  | ({ readonly do: 'quiet-ha' } & HaWay)
+  | ({ readonly do: 'quiet-ha' } & HaReleaseMethod)
   /** Undoes a `quiet-ha` that used the same method, and completes once that is verified. */
-  | ({ readonly do: 'arm-ha' } & HaWay)
+  | ({ readonly do: 'arm-ha' } & HaReleaseMethod)
   /** Sets or clears these flags, in this order. */
   | { readonly do: 'ceph-flags'; readonly set: boolean; readonly flags: readonly CephFlag[] }
   /**
@@ -45,7 +45,7 @@ export type ClusterAction =
   /** Runs a replication job ahead of its schedule, and completes once it is scheduled. */
   | { readonly do: 'replicate'; readonly node: string; readonly job: string }
 
-export type HaWay =
+export type HaReleaseMethod =
   /**
    * Disarms HA as a whole, which needs pve-ha-manager 5.1.3. `mode` sets how resources are treated meanwhile, and
    * defaults to `ignore`.
@@ -94,7 +94,7 @@ export function describeAction(action: ClusterAction & { readonly cluster: strin
       return `${action.set ? 'set' : 'clear'} Ceph's ${list(action.flags)} in cluster ${action.cluster}`
     case 'stop-guest':
       if (action.force === true) return `stop ${action.guest} on ${action.node} at once`
-      return `shut down ${action.guest} on ${action.node}, and force it off after ${spell(action.timeoutMs)}`
+      return `shut down ${action.guest} on ${action.node}, and force it off after ${durationText(action.timeoutMs)}`
     case 'start-guest':
       return `start ${action.guest} on ${action.node}`
     case 'migrate-guest':

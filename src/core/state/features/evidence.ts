@@ -9,7 +9,7 @@ export type Proof = 'kernel' | 'userland' | 'none'
  * The outcome of a probe. `silence` means that it ran and got no reply. `probe-broken` means that it could not run
  * (fping is missing, or even localhost did not reply), which proves nothing about the host.
  */
-export type Says = 'life' | 'silence' | 'probe-broken'
+export type ProbeOutcome = 'life' | 'silence' | 'probe-broken'
 
 /** The result of one probe, with its time and origin. */
 export type Evidence = {
@@ -19,7 +19,7 @@ export type Evidence = {
   readonly channel: string
   /** The round in which the probe was sent, or 0 for one outside the rounds, such as the final probe before an OFF. */
   readonly round: number
-  readonly says: Says
+  readonly says: ProbeOutcome
   readonly proves: Proof
   readonly sentAt: At
   readonly receivedAt: At
@@ -33,4 +33,4 @@ export type Evidence = {
 export type Verdict = 'up' | 'wedged' | 'down' | 'unknown'
 
 /** Probe results, grouped by the name of the host or reference target. */
-export type AnswersByHost = ReadonlyMap<string, readonly Evidence[]>
+export type EvidenceByHost = ReadonlyMap<string, readonly Evidence[]>

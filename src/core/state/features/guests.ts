@@ -15,7 +15,7 @@ export type GuestSystem = (typeof GUEST_SYSTEMS)[number]
 export type WatchdogDevice = { readonly model: string; readonly action: WatchdogAction }
 
 /** Parses a VM's `watchdog` setting, in which both the model and the action are optional. */
-export function deviceOf(setting: string): WatchdogDevice {
+export function parseWatchdogSetting(setting: string): WatchdogDevice {
   const action = WATCHDOG_ACTIONS.find((each) => setting.includes(`action=${each}`)) ?? 'reset'
   return { model: setting.includes('ib700') ? 'ib700' : 'i6300esb', action }
 }
@@ -69,7 +69,7 @@ export type GuestInspection = {
 }
 
 export type ResetCause = 'watchdog' | 'probable' | 'recovery'
-export type Witness = 'journal' | 'agent' | 'balloon' | 'status'
+export type ResetSource = 'journal' | 'agent' | 'balloon' | 'status'
 
 /** The stored record of a VM. */
 export type GuestRecord = {
@@ -78,7 +78,7 @@ export type GuestRecord = {
    * The last watchdog expiry, the sources that have reported it, and the number of counted expiries not yet seen in the
    * journal.
    */
-  readonly last?: { readonly at: At; readonly seenBy: readonly Witness[]; readonly unlogged: number }
+  readonly last?: { readonly at: At; readonly seenBy: readonly ResetSource[]; readonly unlogged: number }
   /** The newest journal lines that were counted. */
   readonly lines: readonly string[]
   /** The resets by recovery in the last 24 hours and in this outage, which count towards the limits. */
@@ -96,7 +96,7 @@ export type GuestRecord = {
 }
 
 /** The observations from an unbroken series of polls. They are not stored, and are collected again after a gap. */
-export type GuestSigns = {
+export type GuestObservations = {
   readonly sample?: VmSample
   readonly sampledAt?: At
   readonly faults?: { readonly count: number; readonly changedAt: At }
@@ -120,7 +120,7 @@ export type GuestSigns = {
   readonly excusedAt?: At
 }
 
-export type GuestTrack = { readonly record: GuestRecord; readonly signs: GuestSigns }
+export type GuestTrack = { readonly record: GuestRecord; readonly signs: GuestObservations }
 
 export const NEW_TRACK: GuestTrack = {
   record: { counts: { watchdog: 0, probable: 0, recovery: 0 }, lines: [], resets: [], outageResets: 0, run: {} },

@@ -7,7 +7,7 @@ import type { At } from '../../time.ts'
  */
 export type Role = 'leader' | 'follower' | 'detached'
 
-export type VantagePolicy = {
+export type WitnessPolicy = {
   /** The number of other instances that must have probed a host before its power is cut. */
   readonly witnesses: number
   readonly aloneForMs: number
@@ -15,7 +15,7 @@ export type VantagePolicy = {
 }
 
 /** One instance's probe results for one host. */
-export type Sighting = {
+export type SharedVerdict = {
   readonly verdict: 'up' | 'wedged' | 'down'
   /** The response time of the fastest probe in the last round, or undefined if none got a reply. */
   readonly answerMs?: number
@@ -24,19 +24,19 @@ export type Sighting = {
 }
 
 /** Probe results by host. Hosts without a reliable verdict are omitted. */
-export type Sightings = Readonly<Record<string, Sighting>>
+export type SharedVerdicts = Readonly<Record<string, SharedVerdict>>
 
 /** The current state of the other instances. It is not persisted. */
 export type PairNow = {
   readonly role: Role
-  readonly policy: VantagePolicy
+  readonly policy: WitnessPolicy
   /** The reason why this instance may not act. It is undefined on a leader that etcd has confirmed. */
   readonly refusal?: string
   /** The fresh reports of the other instances, by instance name. */
-  readonly vantages: Readonly<Record<string, Sightings>>
+  readonly vantages: Readonly<Record<string, SharedVerdicts>>
   /** The time since which too few other instances have probed each dead host. */
   readonly aloneSince?: Readonly<Record<string, At>>
 }
 
 /** An ON that a former leader may still send by itself. */
-export type InheritedDebt = { readonly operation: string; readonly until: At }
+export type FormerLeaderPendingOn = { readonly operation: string; readonly until: At }

@@ -8,7 +8,7 @@ export type Purpose = (typeof PURPOSES)[number]
 export type Goal = 'on' | 'off' | 'cycle' | 'hands-off'
 
 /** The expiry of a request. With `release`, it lasts until its owner ends it. */
-export type Until = { readonly at: At } | { readonly renewedAt: At; readonly ttlMs: number } | 'release'
+export type RequestExpiry = { readonly at: At } | { readonly renewedAt: At; readonly ttlMs: number } | 'release'
 
 /** A request about a target's power. A request does nothing by itself; the arbiter chooses which one to carry out. */
 export type PowerRequest = {
@@ -24,7 +24,7 @@ export type PowerRequest = {
   readonly goal: Goal
   /** The purposes whose requests for the same target are ignored while this one exists. */
   readonly blocks: readonly Purpose[]
-  readonly until: Until
+  readonly until: RequestExpiry
   readonly madeAt: At
   /** Whether the operator allows a protected outlet to be switched for this request. */
   readonly overridesProtected?: boolean
@@ -97,7 +97,7 @@ export type Leg = {
   readonly offTries?: number
 }
 
-export type Barrier = 'checking' | 'all-off' | 'holding' | 'all-on' | 'stuck'
+export type OperationPhase = 'checking' | 'all-off' | 'holding' | 'all-on' | 'stuck'
 
 /** The durable record of switching one target. It is removed when it finishes; its events remain in the history. */
 export type PowerOperation = {
@@ -116,7 +116,7 @@ export type PowerOperation = {
   readonly legs: readonly Leg[]
   /** Descriptions of the evidence that led to the operation. */
   readonly basis: readonly string[]
-  readonly barrier: Barrier
+  readonly barrier: OperationPhase
   readonly createdAt: At
   readonly holdMs: number
   readonly allOffAt?: At
@@ -151,7 +151,7 @@ export type PowerOperation = {
  * The final probe or operator request behind an OFF is stale after this time. An OFF that has not been sent by then is
  * dropped.
  */
-export const OFF_LEAVES_WITHIN_MS = 5_000
+export const OFF_SEND_DEADLINE_MS = 5_000
 
 export type CommandOp = 'identify' | 'read' | 'arm' | 'disarm' | 'off' | 'on'
 
@@ -193,4 +193,4 @@ export type OutletFault = {
   readonly remedy: string
 }
 
-export const AUTOMATIC: readonly Purpose[] = ['recovery', 'update', 'ups']
+export const AUTOMATIC_PURPOSES: readonly Purpose[] = ['recovery', 'update', 'ups']

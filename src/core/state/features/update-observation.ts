@@ -5,7 +5,7 @@ import type { HostFacts, PendingUpgrade } from './update-host.ts'
 import type { SiteGuest } from './ups-site.ts'
 
 /** The hosts to read for the next decision. The cluster of each host is read as well. */
-export type WantedSight = readonly {
+export type WantedObservation = readonly {
   readonly host: string
   readonly cluster: string
   readonly unit?: string
@@ -16,7 +16,7 @@ export type WantedSight = readonly {
 }[]
 
 /** One observation of the hosts and clusters. An update always decides from a fresh observation. */
-export type UpdateSight = {
+export type UpdateObservation = {
   /** The time at which the hosts had been read. The clusters are read after that. */
   readonly at: At
   /** Local time, in minutes since Monday 00:00. */
@@ -27,18 +27,18 @@ export type UpdateSight = {
   readonly patching: boolean
   /** The state of each cluster. An entry is undefined if no node with quorum has just responded. */
   readonly sites: Readonly<Record<string, UpdateSite | undefined>>
-  readonly hosts: Readonly<Record<string, HostSight>>
+  readonly hosts: Readonly<Record<string, HostObservation>>
 }
 
-export type HostSight = {
+export type HostObservation = {
   readonly inspected: Result<{ facts: HostFacts }>
   readonly checked?: Result<{ pending: PendingUpgrade }>
   /** The migration constraints by guest ID, such as `qemu/100`. */
-  readonly mobility: Readonly<Record<string, Result<{ value: Mobility }>>>
+  readonly mobility: Readonly<Record<string, Result<{ value: MigrationConstraints }>>>
 }
 
 /** The constraints that Proxmox reports for migrating a guest. */
-export type Mobility = {
+export type MigrationConstraints = {
   /** The resources that tie the guest to its node, such as passthrough, a bind mount or a local CD image. */
   readonly ties: readonly string[]
   /** The storages that hold the guest's disks. */

@@ -1,12 +1,12 @@
 import type { Hold } from '../../codes.ts'
 import type { At } from '../../time.ts'
-import type { ActionOf, ActionResult, Attempt, HaWay } from './cluster-actions.ts'
+import type { ActionOf, ActionResult, Attempt, HaReleaseMethod } from './cluster-actions.ts'
 import type { HostAction } from './update-host.ts'
 
 /** The `updates:` section; config/schema/updates.ts describes each field. */
 export type UpdatesPolicy = {
   readonly hosts: readonly string[]
-  readonly windows: readonly Window[]
+  readonly windows: readonly UpdateWindow[]
   readonly timeZone?: string
   readonly automatic: boolean
   readonly blockingAlerts: readonly string[]
@@ -126,7 +126,7 @@ export type HostUpdate = {
    * The method by which HA was asked to release the watchdogs in a two-node cluster without a QDevice. It is set before
    * the action is sent, and removed once it is undone.
    */
-  readonly haRelease?: HaWay & { readonly isUndoing?: true }
+  readonly haRelease?: HaReleaseMethod & { readonly isUndoing?: true }
   /** Whether an earlier run fell back to the running kernel, which stays the default until a newer one has booted. */
   readonly hadFallback?: boolean
   /** Set if the host has replied to probes since the run stopped waiting for its boot. */
@@ -166,13 +166,13 @@ export type HostUpdate = {
  * `with-host`, it stops and starts with the reboot. With `stay`, it keeps running because there is no reboot. `blocked`
  * prevents the update.
  */
-export type GuestWay = 'ha' | 'migrate' | 'shut-down' | 'with-host' | 'stay' | 'blocked'
+export type GuestHandling = 'ha' | 'migrate' | 'shut-down' | 'with-host' | 'stay' | 'blocked'
 
 export type Placement = {
   /** The guest ID, such as `qemu/100`. */
   readonly guest: string
   readonly name: string
-  readonly way: GuestWay
+  readonly way: GuestHandling
   readonly target?: string
   /** A message that says what happens to the guest and why. */
   readonly sentence: string
@@ -213,4 +213,4 @@ export type SentAction = Attempt & {
 }
 
 /** A weekly window in local time. `opens` is in minutes since Monday 00:00. */
-export type Window = { readonly text: string; readonly opens: readonly number[]; readonly minutes: number }
+export type UpdateWindow = { readonly text: string; readonly opens: readonly number[]; readonly minutes: number }

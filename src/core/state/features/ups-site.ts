@@ -12,7 +12,7 @@ import type { At } from '../../time.ts'
  * - `broken`: the response violates the protocol.
  * - `unclear`: the status does not show the power source, such as `OFF` alone.
  */
-export type UpsHearing =
+export type UpsPollOutcome =
   | 'heard'
   | 'stale'
   | 'driver-gone'
@@ -28,7 +28,7 @@ export type UpsReading = {
   /** The name of the UPS in the watchdog's configuration. */
   readonly ups: string
   readonly at: At
-  readonly hearing: UpsHearing
+  readonly hearing: UpsPollOutcome
   /**
    * The number of the connection, counted from 1 in this process. A change between two connections was not observed as
    * it happened.

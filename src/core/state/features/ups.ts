@@ -1,5 +1,5 @@
 import type { At } from '../../time.ts'
-import type { FedHost, StagePolicy } from '../ups-policy.ts'
+import type { StagePolicy, UpsHostPolicy } from '../ups-policy.ts'
 import type { Attempt, CephFlag, HaRequestedState } from './cluster-actions.ts'
 import type { UpsReading } from './ups-site.ts'
 
@@ -121,7 +121,7 @@ export type StageProgress = {
   readonly deferred?: string
 }
 
-export type HostStep =
+export type OutageHostStep =
   /** The plan has not touched the host. */
   | 'running'
   /** The host's stage has begun, and it waits for HA, Ceph's flags and the hosts before it. */
@@ -138,14 +138,14 @@ export type HostProgress = {
   readonly host: string
   readonly cluster: string
   readonly node: string
-  readonly fed: FedHost
+  readonly fed: UpsHostPolicy
   /** The index of the host's stage, or -1 if it has none and runs until the battery is empty. */
   readonly stage: number
   /**
    * The host's load before the failure, in percent of its UPS's capacity. It is undefined if no UPS reported its load.
    */
   readonly takesPercent?: number
-  readonly step: HostStep
+  readonly step: OutageHostStep
   readonly since: At
   /** Whether the host is ready for its shutdown command. */
   readonly ready?: boolean
@@ -214,4 +214,4 @@ export type GuestProgress = {
 }
 
 /** Up to five measured durations, newest last. The key is like `guest:main/qemu/100`, `node:pve2` or `boot:pve2`. */
-export type LearnedTime = { readonly key: string; readonly tookMs: readonly number[] }
+export type MeasuredDurations = { readonly key: string; readonly tookMs: readonly number[] }

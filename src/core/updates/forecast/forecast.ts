@@ -1,16 +1,16 @@
 import type { Hold } from '../../codes.ts'
-import { clause, spell } from '../../phrase.ts'
+import { asClause, durationText } from '../../phrase.ts'
 import { hostOf } from '../../power/arbiter.ts'
 import { Draft } from '../../state/draft.ts'
 import type { BootFacts, PendingUpgrade } from '../../state/features/update-host.ts'
-import type { UpdateSight } from '../../state/features/update-observation.ts'
+import type { UpdateObservation } from '../../state/features/update-observation.ts'
 import type { HostUpdate, Placement, UpdateRun, UpdatesPolicy } from '../../state/features/updates.ts'
 import type { State } from '../../state/types.ts'
 import { type At, elapsedMs, later } from '../../time.ts'
 import { busyObjections, clusterObjections, powerObjection, serviceObjections, startObjections } from '../checks.ts'
 import { placeGuests } from '../placement.ts'
-import { describeWork, RunEdit, SETTLE_MS, withResult } from '../run-edit.ts'
-import { type FullScene, fullSceneOf, runsWatchdog } from '../scene.ts'
+import { describeWork, SETTLE_MS, UpdateRunEditor, withResult } from '../run-edit.ts'
+import { hostsWatchdog, type InspectedHostContext, inspectedHostContextOf } from '../scene.ts'
 import { survivorOf } from '../site.ts'
 import { advance } from '../step.ts'
 import { startedByReboot, triesKernel } from '../steps/reboot.ts'
@@ -28,13 +28,13 @@ const TURNS_PER_GUEST = 10
 const MAX_GUESTS_PLACED_AGAIN = 20
 
 /**
- * The input of an update forecast. `sight` must include the packages and migration constraints of every host in `run`.
+ * The input of an update forecast. `observation` must include the packages and migration constraints of every host in `run`.
  */
-export type Question = {
+export type UpdateForecastInput = {
   readonly state: State
   readonly policy: UpdatesPolicy
   readonly run: UpdateRun
-  readonly sight: UpdateSight
+  readonly observation: UpdateObservation
   readonly now: At
 }
 
@@ -42,15 +42,15 @@ export type Question = {
  * Simulates a run with the real decision code. Guests return after each host, so every host starts from the current
  * state of the cluster.
  */
-export function forecastUpdate(question: Question): UpdateForecast {
-  const { state, policy, run, sight, now } = question
+export function forecastUpdate(question: UpdateForecastInput): UpdateForecast {
+  const { state, policy, run, observation, now } = question
   const hosts: HostForecast[] = []
   let takesMs = 0
   for (const host of run.hosts) {
     const forecast = forecastHost(question, host, takesMs)
     const isObserved = forecast.canary && forecast.steps.length > 0 && host !== run.hosts.at(-1)
     const pauseMs = isObserved ? (policy.canary?.pauseMs ?? 0) : 0
-    const what = `observe the canary for ${spell(pauseMs)}`
+    const what = `observe the canary for ${durationText(pauseMs)}`
     const pause = pauseMs === 0 ? [] : [{ atMs: takesMs + forecast.takesMs, step: 'observing', what } as const]
     hosts.push({ ...forecast, steps: [...forecast.steps, ...pause], takesMs: forecast.takesMs + pauseMs })
     takesMs += forecast.takesMs + pauseMs
@@ -61,40 +61,40 @@ export function forecastUpdate(question: Question): UpdateForecast {
   const isShared = ({ sentence }: Hold) => sentence === power?.sentence || (bySentence.get(sentence)?.length ?? 0) > 1
   return {
     securityOnly: run.securityOnly,
-    startsInMs: run.ignoresWindows ? 0 : opensInMs(policy.windows, sight.minuteOfWeek),
+    startsInMs: run.ignoresWindows ? 0 : opensInMs(policy.windows, observation.minuteOfWeek),
     takesMs,
     objections: distinct([...(power === undefined ? [] : [power]), ...all.filter(isShared)]),
     hosts: hosts.map((host) => ({ ...host, objections: host.objections.filter((each) => !isShared(each)) })),
   }
 }
 
-function forecastHost(question: Question, update: HostUpdate, startMs: number): HostForecast {
-  const { state, policy, sight, now } = question
+function forecastHost(question: UpdateForecastInput, update: HostUpdate, startMs: number): HostForecast {
+  const { state, policy, observation, now } = question
   const { host } = update
-  const about = { host, canary: policy.canary?.host === host, runsWatchdog: runsWatchdog(state, host) }
+  const about = { host, canary: policy.canary?.host === host, runsWatchdog: hostsWatchdog(state, host) }
   const unplayed = { ...about, rebootReasons: [], guests: [], steps: [], takesMs: 0, warnings: [] }
-  const seen = fullSceneOf(state, sight, update)
+  const seen = inspectedHostContextOf(state, observation, update)
   if (!seen.ok) return { ...unplayed, objections: distinct([seen]) }
-  const { scene } = seen
-  if (scene.checked?.ok !== true) {
-    return { ...unplayed, objections: [{ code: 'apt', sentence: scene.checked?.sentence ?? '', lasting: true }] }
+  const { context } = seen
+  if (context.checked?.ok !== true) {
+    return { ...unplayed, objections: [{ code: 'apt', sentence: context.checked?.sentence ?? '', lasting: true }] }
   }
-  const { pending } = scene.checked
-  const { boot, objections, ...played } = play(question, update, scene, pending, startMs)
+  const { pending } = context.checked
+  const { boot, objections, ...played } = simulateHostUpdate(question, update, context, pending, startMs)
   // The model omits temporary conditions, so they are checked against the real cluster.
   const passing = [
-    ...clusterObjections(state, scene, now),
-    ...startObjections(state, policy, scene, now),
-    ...busyObjections(scene),
-    ...serviceObjections(scene),
+    ...clusterObjections(state, context, now),
+    ...startObjections(state, policy, context, now),
+    ...busyObjections(context),
+    ...serviceObjections(context),
   ]
-  const survivor = policy.twoNodes === 'disarm-ha' ? survivorOf(scene.site, scene.node.node) : undefined
-  const warnings = [...scene.facts.problems, ...pending.problems].filter(({ blocks }) => blocks === 'nothing')
+  const survivor = policy.twoNodes === 'disarm-ha' ? survivorOf(context.site, context.node.node) : undefined
+  const warnings = [...context.facts.problems, ...pending.problems].filter(({ blocks }) => blocks === 'nothing')
   return {
     ...about,
     ...played,
     packages: pending.packages,
-    ifRebootHangs: boot && ifRebootHangs(question, scene, boot),
+    ifRebootHangs: boot && ifRebootHangs(question, context, boot),
     objections: distinct([...objections, ...(played.steps.length > 0 ? passing : [])]),
     warnings: [
       ...distinct(warnings).map(({ sentence }) => sentence),
@@ -103,7 +103,7 @@ function forecastHost(question: Question, update: HostUpdate, startMs: number): 
         : [
             `While ${host} reboots, ${survivor} has no quorum: its guests keep running, but none can start, and HA protects nothing. A QDevice avoids this (docs/rolling-updates.md).`,
           ]),
-      ...(boot === undefined ? [] : startedByReboot(scene)).map(
+      ...(boot === undefined ? [] : startedByReboot(context)).map(
         ({ name, guest }) =>
           `${name} (${guest}) is stopped, but the reboot starts it because of onboot. It is then shut down again. Turn onboot off if it must not start.`,
       ),
@@ -112,7 +112,7 @@ function forecastHost(question: Question, update: HostUpdate, startMs: number): 
 }
 
 /** Records objections instead of waiting or stopping, so that the simulation continues. */
-class OverrulingEdit extends RunEdit {
+class ForecastRunEdit extends UpdateRunEditor {
   readonly objections: Hold[] = []
 
   override isHeldBy(objections: readonly Hold[]): boolean {
@@ -121,9 +121,15 @@ class OverrulingEdit extends RunEdit {
   }
 }
 
-function play(question: Question, update: HostUpdate, scene: FullScene, pending: PendingUpgrade, startMs: number) {
-  const { policy, sight } = question
-  const model = new HostModel(scene, pending)
+function simulateHostUpdate(
+  question: UpdateForecastInput,
+  update: HostUpdate,
+  context: InspectedHostContext,
+  pending: PendingUpgrade,
+  startMs: number,
+) {
+  const { policy, observation } = question
+  const model = new HostModel(context, pending)
   const onMains = { ...question.state, powerOutages: {}, policy: { ...question.state.policy, ups: undefined } }
   const objections: Hold[] = []
   const steps: HostForecast['steps'][number][] = []
@@ -131,13 +137,14 @@ function play(question: Question, update: HostUpdate, scene: FullScene, pending:
   let { now } = question
   let blocked: readonly Placement[] | undefined
   let boot: BootFacts | undefined
-  const maxTurns = TURNS_PER_HOST + TURNS_PER_GUEST * scene.site.guests.length
+  const maxTurns = TURNS_PER_HOST + TURNS_PER_GUEST * context.site.guests.length
   for (let turn = 0; turn < maxTurns && run.ended === undefined && run.paused === undefined; turn += 1) {
     const { step, work } = run.hosts[0] as HostUpdate
-    if (step === 'entering-maintenance') blocked ??= clearTheWay(policy, scene, model, work?.rebootReasons.length !== 0)
-    const edit = new OverrulingEdit(new Draft({ ...onMains, updateRuns: { [run.id]: run } }, now), policy, run.id)
-    const hosts = { [scene.host]: { ...scene, inspected: { ok: true, facts: model.facts } as const } }
-    advance(edit, { ...sight, sites: { [update.cluster]: model.site }, hosts })
+    if (step === 'entering-maintenance')
+      blocked ??= removeBlockingGuests(policy, context, model, work?.rebootReasons.length !== 0)
+    const edit = new ForecastRunEdit(new Draft({ ...onMains, updateRuns: { [run.id]: run } }, now), policy, run.id)
+    const hosts = { [context.host]: { ...context, inspected: { ok: true, facts: model.facts } as const } }
+    advance(edit, { ...observation, sites: { [update.cluster]: model.site }, hosts })
     objections.push(...edit.objections)
     const [effect] = edit.draft.effects
     const { lastAction } = edit.run
@@ -172,26 +179,31 @@ function play(question: Question, update: HostUpdate, scene: FullScene, pending:
 /**
  * Removes the guests that block the host from the model, so that the rest of its update can be shown, and returns them.
  */
-function clearTheWay(policy: UpdatesPolicy, scene: FullScene, model: HostModel, reboots: boolean): Placement[] {
-  const { placements } = placeGuests(policy, { ...scene, site: model.site }, reboots)
+function removeBlockingGuests(
+  policy: UpdatesPolicy,
+  context: InspectedHostContext,
+  model: HostModel,
+  reboots: boolean,
+): Placement[] {
+  const { placements } = placeGuests(policy, { ...context, site: model.site }, reboots)
   const placed = new Set(placements.filter(({ way }) => way !== 'blocked').map(({ guest }) => guest))
   model.remove(({ guest }) => !placed.has(guest))
   return placements.filter(({ way }) => way === 'blocked')
 }
 
-function ifRebootHangs({ state, policy }: Question, scene: FullScene, boot: BootFacts): string {
-  const why = boot.noOneShot === undefined ? '' : `: ${clause(boot.noOneShot)}`
+function ifRebootHangs({ state, policy }: UpdateForecastInput, context: InspectedHostContext, boot: BootFacts): string {
+  const why = boot.noOneShot === undefined ? '' : `: ${asClause(boot.noOneShot)}`
   const kernel =
     boot.runningKernel === boot.nextKernel
       ? ''
       : triesKernel(policy, boot)
         ? ` A power cycle brings it back with kernel ${boot.runningKernel}.`
         : ` Only a person at the console can go back to kernel ${boot.runningKernel}${why}.`
-  if (scene.runsWatchdog)
+  if (context.runsWatchdog)
     return `If the reboot hangs, the watchdog may be down with it and unable to alert you.${kernel}`
-  const cycles = policy.onHungReboot === 'cycle' && hostOf(state, scene.host)?.levels.length !== 0
-  const then = cycles ? `${scene.host} is power-cycled` : 'you are alerted'
-  return `If the reboot hangs, ${then} after ${spell(policy.rebootDeadlineMs)}.${kernel}`
+  const cycles = policy.onHungReboot === 'cycle' && hostOf(state, context.host)?.levels.length !== 0
+  const then = cycles ? `${context.host} is power-cycled` : 'you are alerted'
+  return `If the reboot hangs, ${then} after ${durationText(policy.rebootDeadlineMs)}.${kernel}`
 }
 
 function distinct(objections: readonly Hold[]): Hold[] {

@@ -3,11 +3,11 @@ import type { ActionOf } from '../../state/features/cluster-actions.ts'
 import type { HostFacts, PendingUpgrade } from '../../state/features/update-host.ts'
 import type { UpdateGuest, UpdateSite } from '../../state/features/update-observation.ts'
 import type { GuestMove, HostUpdate, UpdateWork } from '../../state/features/updates.ts'
-import type { FullScene } from '../scene.ts'
+import type { InspectedHostContext } from '../scene.ts'
 import { guestsOn, runningOn, survivorOf } from '../site.ts'
 import { GUEST_DOWN_MS } from '../steps/drain.ts'
 
-const ORDER_MS = 15_000
+const COMMAND_MS = 15_000
 const GUEST_MS = 30_000
 const UPGRADE_MS = 60_000
 const PACKAGE_MS = 3_000
@@ -27,7 +27,7 @@ export class HostModel {
   readonly #node: string
   readonly #pending: PendingUpgrade
 
-  constructor({ site, facts, node }: FullScene, pending: PendingUpgrade) {
+  constructor({ site, facts, node }: InspectedHostContext, pending: PendingUpgrade) {
     this.#node = node.node
     this.#pending = pending
     this.facts = { ...facts, packagesBusy: false, servicesDown: [] }
@@ -115,7 +115,7 @@ export class HostModel {
         return REBOOT_MS
       }
       default:
-        return ORDER_MS
+        return COMMAND_MS
     }
   }
 
@@ -123,13 +123,13 @@ export class HostModel {
     const isRelease = work.do === 'quiet-ha'
     const change = work.way === 'disarm' ? { disarmed: isRelease } : { services: isRelease ? [] : work.services }
     this.#site = { ...this.site, ha: { ...this.site.ha, ...change, holding: [] } }
-    return isRelease && work.way === 'ignore' ? LRM_IDLE_MS : 2 * ORDER_MS
+    return isRelease && work.way === 'ignore' ? LRM_IDLE_MS : 2 * COMMAND_MS
   }
 
   #setMaintenance(inMaintenance: boolean, moves: readonly GuestMove[]): number {
     const nodes = this.site.nodes.map((each) => (each.node === this.#node ? { ...each, inMaintenance } : each))
     this.#site = { ...this.site, nodes }
-    let tookMs = ORDER_MS
+    let tookMs = COMMAND_MS
     for (const { guest, way, target = this.#node } of moves) {
       if (way === 'ha') tookMs += this.#migrate(guest, inMaintenance ? target : this.#node)
     }
@@ -138,7 +138,7 @@ export class HostModel {
 
   #migrate(guest: string, node: string): number {
     this.#setGuest(guest, { node, running: true })
-    return ORDER_MS + Math.round((this.#guest(guest)?.memoryBytes ?? 0) / BYTES_PER_MS)
+    return COMMAND_MS + Math.round((this.#guest(guest)?.memoryBytes ?? 0) / BYTES_PER_MS)
   }
 
   #guest(id: string): UpdateGuest | undefined {

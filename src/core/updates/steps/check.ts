@@ -1,6 +1,6 @@
 import type { Hold } from '../../codes.ts'
 import { list } from '../../phrase.ts'
-import type { UpdateSight } from '../../state/features/update-observation.ts'
+import type { UpdateObservation } from '../../state/features/update-observation.ts'
 import type { HostUpdate, UpdatesPolicy } from '../../state/features/updates.ts'
 import {
   busyObjections,
@@ -11,8 +11,8 @@ import {
   startObjections,
 } from '../checks.ts'
 import { placeGuests } from '../placement.ts'
-import type { RunEdit } from '../run-edit.ts'
-import { type FullScene, fullSceneOf } from '../scene.ts'
+import type { UpdateRunEditor } from '../run-edit.ts'
+import { type InspectedHostContext, inspectedHostContextOf } from '../scene.ts'
 import { opensInMs } from '../windows.ts'
 import { finishHost } from './finish.ts'
 
@@ -22,35 +22,35 @@ type Work = NonNullable<HostUpdate['work']>
 const CLUSTER_PACKAGES = /^(?:corosync|libknet|pve-ha-manager|pve-cluster|ifupdown2|openvswitch-switch|frr)/
 
 /** Checks all hosts before any is changed. Temporary conditions are checked later, when each host's turn comes. */
-export function survey(edit: RunEdit, sight: UpdateSight): void {
+export function checkAllHosts(edit: UpdateRunEditor, observation: UpdateObservation): void {
   const objections = edit.run.hosts.flatMap((host) => {
-    const seen = fullSceneOf(edit.draft.state, sight, host)
+    const seen = inspectedHostContextOf(edit.draft.state, observation, host)
     if (!seen.ok) return [seen]
-    const unchecked = takeCheck(edit, seen.scene)
-    return unchecked.length > 0 ? unchecked : hostObjections(edit, seen.scene).filter(({ lasting }) => lasting)
+    const unchecked = recordPackageCheck(edit, seen.context)
+    return unchecked.length > 0 ? unchecked : hostObjections(edit, seen.context).filter(({ lasting }) => lasting)
   })
   if (!edit.isHeldBy(objections)) edit.set({ surveyed: true, turn: edit.run.turn + 1, waiting: undefined })
 }
 
-export function isWindowOpen({ run, policy }: RunEdit, { minuteOfWeek }: UpdateSight): boolean {
+export function isWindowOpen({ run, policy }: UpdateRunEditor, { minuteOfWeek }: UpdateObservation): boolean {
   return run.ignoresWindows || opensInMs(policy.windows, minuteOfWeek) === 0
 }
 
-export function awaitWindow(edit: RunEdit, sight: UpdateSight): void {
-  if (isWindowOpen(edit, sight)) return edit.go('checking')
+export function awaitWindow(edit: UpdateRunEditor, observation: UpdateObservation): void {
+  if (isWindowOpen(edit, observation)) return edit.go('checking')
   const windows = list(edit.policy.windows.map(({ text }) => text))
   edit.rest('window', `${edit.host.host} waits for the next window: ${windows}.`)
 }
 
-export function check(edit: RunEdit, scene: FullScene): void {
-  if (edit.isHeldBy(takeCheck(edit, scene)) || edit.isHeldBy(hostObjections(edit, scene))) return
+export function check(edit: UpdateRunEditor, context: InspectedHostContext): void {
+  if (edit.isHeldBy(recordPackageCheck(edit, context)) || edit.isHeldBy(hostObjections(edit, context))) return
   const work = edit.host.work as Work
   if (!hasWork(work)) {
     edit.setHost({ result: 'up-to-date' })
     return finishHost(edit)
   }
-  const storages = scene.node.storages.map(({ storage }) => storage)
-  const hadFallback = scene.facts.boot.fallbackKernel !== undefined
+  const storages = context.node.storages.map(({ storage }) => storage)
+  const hadFallback = context.facts.boot.fallbackKernel !== undefined
   edit.go(drains(edit.policy, work) ? 'entering-maintenance' : 'upgrading', {
     startedAt: edit.draft.now,
     storages,
@@ -59,10 +59,10 @@ export function check(edit: RunEdit, scene: FullScene): void {
 }
 
 /** Stores the result of the package check, if this observation includes one. */
-function takeCheck(edit: RunEdit, scene: FullScene): Hold[] {
-  const { checked, facts, host } = scene
+function recordPackageCheck(edit: UpdateRunEditor, context: InspectedHostContext): Hold[] {
+  const { checked, facts, host } = context
   // Another apt process makes the check fail, and leaves packages half-configured for a moment.
-  if (facts.packagesBusy) return busyObjections(scene)
+  if (facts.packagesBusy) return busyObjections(context)
   if (checked === undefined) return []
   if (!checked.ok) return [{ code: 'apt', sentence: checked.sentence, lasting: true }]
   const { packages, problems } = checked.pending
@@ -72,17 +72,20 @@ function takeCheck(edit: RunEdit, scene: FullScene): Hold[] {
   return problemObjections(problems, rebootReasons.length > 0)
 }
 
-function hostObjections({ draft: { state, now }, policy, run }: RunEdit, scene: FullScene): Hold[] {
-  const work = run.hosts.find(({ host }) => host === scene.host)?.work as Work
+function hostObjections(
+  { draft: { state, now }, policy, run }: UpdateRunEditor,
+  context: InspectedHostContext,
+): Hold[] {
+  const work = run.hosts.find(({ host }) => host === context.host)?.work as Work
   const reboots = work.rebootReasons.length > 0
-  const problems = problemObjections(scene.facts.problems, reboots)
+  const problems = problemObjections(context.facts.problems, reboots)
   if (!hasWork(work)) return problems
   return [
     ...problems,
-    ...clusterObjections(state, scene, now),
-    ...startObjections(state, policy, scene, now),
-    ...serviceObjections(scene),
-    ...(drains(policy, work) ? placeGuests(policy, scene, reboots).objections : []),
+    ...clusterObjections(state, context, now),
+    ...startObjections(state, policy, context, now),
+    ...serviceObjections(context),
+    ...(drains(policy, work) ? placeGuests(policy, context, reboots).objections : []),
   ]
 }
 

@@ -2,8 +2,8 @@ import { list } from '../../phrase.ts'
 import type { UpdateGuest } from '../../state/features/update-observation.ts'
 import type { GuestMove, Placement } from '../../state/features/updates.ts'
 import { placeGuests } from '../placement.ts'
-import { MAX_ATTEMPTS, type RunEdit } from '../run-edit.ts'
-import type { Scene } from '../scene.ts'
+import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-edit.ts'
+import type { HostContext } from '../scene.ts'
 import { guestIn, runningOn } from '../site.ts'
 
 /** Proxmox's own default for a guest without `down=`. */
@@ -13,22 +13,22 @@ export const GUEST_DOWN_MS = 180_000
  * Puts the node into HA maintenance. HA guests that cannot move, or that HA might place badly, are handled first,
  * because HA chooses the targets during maintenance.
  */
-export function enterMaintenance(edit: RunEdit, scene: Scene): void {
-  if (!scene.site.ha.inUse || scene.node.inMaintenance) return edit.go('draining')
-  const leaving = plan(edit, scene)
+export function enterMaintenance(edit: UpdateRunEditor, context: HostContext): void {
+  if (!context.site.ha.inUse || context.node.inMaintenance) return edit.go('draining')
+  const leaving = planGuestMoves(edit, context)
   if (leaving === undefined) return
-  const first = leaving.find((move) => move.way !== 'ha' && guestOf(scene, move)?.ha && !isLeftToHa(edit, move))
+  const first = leaving.find((move) => move.way !== 'ha' && guestOf(context, move)?.ha && !isLeftToHa(edit, move))
   if (first !== undefined && !edit.host.maintenance) {
-    const failure = sendAway(edit, scene, first)
+    const failure = evacuateGuest(edit, context, first)
     if (failure === undefined) return
     if (first.way === 'shut-down') return edit.stop('guest-not-moved', failure)
     return edit.note(leftToHa(first))
   }
-  edit.send({ do: 'maintenance', target: scene.node.node, enable: true }, { maintenance: true })
+  edit.send({ do: 'maintenance', target: context.node.node, enable: true }, { maintenance: true })
 }
 
 /** A rule that prefers this node makes HA refuse the migration, or undo it. */
-function isLeftToHa({ host }: RunEdit, move: GuestMove): boolean {
+function isLeftToHa({ host }: UpdateRunEditor, move: GuestMove): boolean {
   return move.way === 'migrate' && (move.returns > 0 || host.notes.includes(leftToHa(move)))
 }
 
@@ -37,17 +37,17 @@ function leftToHa({ name }: GuestMove): string {
 }
 
 /** Moves the guests away one at a time, placing each according to the current state of the cluster. */
-export function drain(edit: RunEdit, scene: Scene): void {
-  const leaving = plan(edit, scene)
+export function drain(edit: UpdateRunEditor, context: HostContext): void {
+  const leaving = planGuestMoves(edit, context)
   if (leaving === undefined) return
-  const ofHa = leaving.filter((move) => guestOf(scene, move)?.ha && move.way !== 'shut-down')
+  const ofHa = leaving.filter((move) => guestOf(context, move)?.ha && move.way !== 'shut-down')
   if (ofHa.length > 0) {
-    const failures = ofHa.map((move) => lastFailureOf(guestOf(scene, move))).find((sentence) => sentence !== '') ?? ''
+    const failures = ofHa.map((move) => lastFailureOf(guestOf(context, move))).find((sentence) => sentence !== '') ?? ''
     const names = list(ofHa.map(({ name }) => name))
-    return edit.wait('ha-moving', `HA has not moved ${names} off ${scene.host} yet.${failures}`)
+    return edit.wait('ha-moving', `HA has not moved ${names} off ${context.host} yet.${failures}`)
   }
   if (leaving[0] === undefined) return edit.go('upgrading')
-  const failure = sendAway(edit, scene, leaving[0])
+  const failure = evacuateGuest(edit, context, leaving[0])
   if (failure !== undefined) edit.stop('guest-not-moved', failure)
 }
 
@@ -60,13 +60,13 @@ export function lastFailureOf(guest: UpdateGuest | undefined): string {
 }
 
 /** Reports whether no guest is left that has to leave the host before a reboot. */
-export function isDrained({ host }: RunEdit, { site, node }: Scene): boolean {
+export function isDrained({ host }: UpdateRunEditor, { site, node }: HostContext): boolean {
   if (site.ha.inUse && !node.inMaintenance) return false
   const goAlong = new Set(host.guests.filter(({ way }) => way === 'with-host').map(({ guest }) => guest))
   return runningOn(site, node.node).every(({ guest }) => goAlong.has(guest))
 }
 
-export function guestOf({ site }: Scene, { guest }: Placement): UpdateGuest | undefined {
+export function guestOf({ site }: HostContext, { guest }: Placement): UpdateGuest | undefined {
   return guestIn(site, guest)
 }
 
@@ -74,9 +74,9 @@ export function guestOf({ site }: Scene, { guest }: Placement): UpdateGuest | un
  * Stores each guest's placement and returns the guests that still have to leave, or undefined if the run waits or has
  * stopped.
  */
-function plan(edit: RunEdit, scene: Scene): readonly GuestMove[] | undefined {
-  if (!haveArrived(edit, scene)) return undefined
-  const { placements, objections } = placeGuests(edit.policy, scene, edit.host.work?.rebootReasons.length !== 0)
+function planGuestMoves(edit: UpdateRunEditor, context: HostContext): readonly GuestMove[] | undefined {
+  if (!haveArrived(edit, context)) return undefined
+  const { placements, objections } = placeGuests(edit.policy, context, edit.host.work?.rebootReasons.length !== 0)
   if (edit.isHeldBy(objections)) return undefined
   const known = new Map(edit.host.guests.map((move) => [move.guest, move]))
   const moves = placements.map((placement) => moveOf(placement, known.get(placement.guest)))
@@ -85,7 +85,7 @@ function plan(edit: RunEdit, scene: Scene): readonly GuestMove[] | undefined {
   if (restless === undefined) return moves.filter(({ step }) => step === 'leaving')
   edit.stop(
     'guest-returns',
-    `${restless.name} keeps coming back to ${scene.host}. Pause the balancer that moves or starts it.`,
+    `${restless.name} keeps coming back to ${context.host}. Pause the balancer that moves or starts it.`,
   )
   return undefined
 }
@@ -98,11 +98,11 @@ function moveOf(placement: Placement, known: GuestMove | undefined): GuestMove {
 }
 
 /** Reports whether the migrated guests are running again. No further guest is moved until they are. */
-function haveArrived(edit: RunEdit, scene: Scene): boolean {
+function haveArrived(edit: UpdateRunEditor, context: HostContext): boolean {
   const arrived: GuestMove[] = []
   for (const move of edit.host.guests.filter(({ step }) => step === 'leaving')) {
-    const guest = guestOf(scene, move)
-    const isHere = guest?.node === scene.node.node
+    const guest = guestOf(context, move)
+    const isHere = guest?.node === context.node.node
     if (isHere && guest.running !== false) continue
     if (guest !== undefined && guest.running !== true && move.way !== 'shut-down') {
       const sentence = `${move.name} was to be migrated, and is not running on ${guest.node}. Start it.${lastFailureOf(guest)}`
@@ -116,8 +116,12 @@ function haveArrived(edit: RunEdit, scene: Scene): boolean {
   return true
 }
 
-function sendAway(edit: RunEdit, scene: Scene, move: GuestMove): string | undefined {
-  const about = { node: scene.node.node, guest: move.guest, timeoutMs: guestOf(scene, move)?.downMs ?? GUEST_DOWN_MS }
+function evacuateGuest(edit: UpdateRunEditor, context: HostContext, move: GuestMove): string | undefined {
+  const about = {
+    node: context.node.node,
+    guest: move.guest,
+    timeoutMs: guestOf(context, move)?.downMs ?? GUEST_DOWN_MS,
+  }
   const { target } = move
   return edit.tryTo(target === undefined ? { do: 'stop-guest', ...about } : { do: 'migrate-guest', ...about, target })
 }

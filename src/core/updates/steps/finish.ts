@@ -1,11 +1,11 @@
-import { list, spell } from '../../phrase.ts'
-import { currentHost, leftovers } from '../../queries/live-update.ts'
+import { durationText, list } from '../../phrase.ts'
+import { changesToUndo, currentHost } from '../../queries/live-update.ts'
 import type { Draft } from '../../state/draft.ts'
 import type { HostUpdate, UpdateRun } from '../../state/features/updates.ts'
 import { elapsedMs } from '../../time.ts'
 import { serviceObjections } from '../checks.ts'
-import type { RunEdit } from '../run-edit.ts'
-import type { FullScene } from '../scene.ts'
+import type { UpdateRunEditor } from '../run-edit.ts'
+import type { InspectedHostContext } from '../scene.ts'
 
 const MAX_KEPT_RUNS = 20
 
@@ -16,7 +16,7 @@ const RESULTS: Readonly<Record<HostUpdate['result'], string>> = {
   'not-updated': 'not updated',
 }
 
-export function observesCanary({ policy, host, run }: RunEdit): boolean {
+export function observesCanary({ policy, host, run }: UpdateRunEditor): boolean {
   return policy.canary?.host === host.host && run.hosts.at(-1) !== host
 }
 
@@ -24,20 +24,20 @@ export function observesCanary({ policy, host, run }: RunEdit): boolean {
  * Checks that the canary stays online, does not reboot and keeps its services running. Resuming the run restarts the
  * observation period.
  */
-export function observeCanary(edit: RunEdit, scene: FullScene): void {
-  const { host, since, observedBootId = scene.facts.bootId } = edit.host
+export function observeCanary(edit: UpdateRunEditor, context: InspectedHostContext): void {
+  const { host, since, observedBootId = context.facts.bootId } = edit.host
   const pauseMs = edit.policy.canary?.pauseMs ?? 0
-  if (!scene.node.online || observedBootId !== scene.facts.bootId) {
+  if (!context.node.online || observedBootId !== context.facts.bootId) {
     return edit.stop('canary-failed', `The canary ${host} has rebooted or left the cluster since its update.`)
   }
   if (edit.host.observedBootId === undefined) edit.setHost({ observedBootId })
-  if (edit.isHeldBy(serviceObjections(scene))) return
+  if (edit.isHeldBy(serviceObjections(context))) return
   if (edit.sinceMs(since) >= pauseMs) finishHost(edit)
-  else edit.rest('canary', `The canary ${host} is being observed for ${spell(pauseMs)}.`)
+  else edit.rest('canary', `The canary ${host} is being observed for ${durationText(pauseMs)}.`)
 }
 
 /** Finishes a host that is back in service. A deferred problem stops the run now, even after its last host. */
-export function finishHost(edit: RunEdit): void {
+export function finishHost(edit: UpdateRunEditor): void {
   const { draft } = edit
   const { host, result, trouble } = edit.host
   if (trouble !== undefined) {
@@ -52,7 +52,7 @@ export function finishHost(edit: RunEdit): void {
 
 /** Ends the run and returns its report. */
 export function endRun(draft: Draft, run: UpdateRun): string {
-  const left = leftovers(run)
+  const left = changesToUndo(run)
   const installing = run.hosts.filter(({ upgrade }) => upgrade?.state === 'running')
   const isUndone = left.length > 0 || run.hosts.some(isLeftChanged)
   const finished = isUndone ? 'has ended with work left undone' : 'has finished'
@@ -62,7 +62,7 @@ export function endRun(draft: Draft, run: UpdateRun): string {
     return hosts.length === 0 ? [] : [`${list(hosts)} ${words}`]
   })
   const sentence = [
-    `The update ${how} after ${spell(elapsedMs(run.startedAt, draft.now))}: ${results.join('; ')}.`,
+    `The update ${how} after ${durationText(elapsedMs(run.startedAt, draft.now))}: ${results.join('; ')}.`,
     ...(left.length === 0 ? [] : [`Left for you to undo: ${list(left)}.`]),
     ...installing.map(
       ({ host }) => `dpkg may still be running on ${host}, which is no longer protected from a power cycle.`,

@@ -1,15 +1,15 @@
 import { refusalsFor } from '../../guards/evaluate.ts'
-import { clause, list, spell } from '../../phrase.ts'
+import { asClause, durationText, list } from '../../phrase.ts'
 import { hostOf, operationOn } from '../../power/arbiter.ts'
 import { makeRequest } from '../../power/requests.ts'
 import type { BootFacts } from '../../state/features/update-host.ts'
-import type { UpdateGuest, UpdateSight } from '../../state/features/update-observation.ts'
+import type { UpdateGuest, UpdateObservation } from '../../state/features/update-observation.ts'
 import type { HostUpdate, UpdatesPolicy } from '../../state/features/updates.ts'
 import { later } from '../../time.ts'
 import { busyObjections, problemObjections, rebootReasonsOf, serviceObjections } from '../checks.ts'
-import { isAlone } from '../other-nodes.ts'
-import type { RunEdit } from '../run-edit.ts'
-import { type FullScene, fullSceneOf, type Scene } from '../scene.ts'
+import { areOtherNodesOffline } from '../other-nodes.ts'
+import type { UpdateRunEditor } from '../run-edit.ts'
+import { type HostContext, type InspectedHostContext, inspectedHostContextOf } from '../scene.ts'
 import { guestsOn, survivorOf } from '../site.ts'
 import { isDrained } from './drain.ts'
 import { releaseWatchdogs } from './two-nodes.ts'
@@ -28,28 +28,30 @@ export function triesKernel(policy: UpdatesPolicy, boot: BootFacts): boolean {
   return isWanted && boot.noOneShot === undefined && boot.runningKernel !== boot.nextKernel
 }
 
-export function reboot(edit: RunEdit, scene: FullScene): void {
-  const { facts, site } = scene
+export function reboot(edit: UpdateRunEditor, context: InspectedHostContext): void {
+  const { facts, site } = context
   const { bootId, boot } = facts
   // A power failure or a person has rebooted the host in the meantime, which also consumes a one-shot entry.
   if (edit.host.reboot !== undefined && edit.host.reboot.bootId !== bootId) return edit.go('booting')
   if (rebootReasonsOf(facts).length === 0) return edit.go('starting-guests', { result: 'updated' })
-  if (!isDrained(edit, scene)) return edit.go('entering-maintenance')
-  if (edit.isHeldBy(busyObjections(scene)) || edit.isHeldBy(problemObjections(facts.problems, true))) return
-  if (!releaseWatchdogs(edit, scene)) return
+  if (!isDrained(edit, context)) return edit.go('entering-maintenance')
+  if (edit.isHeldBy(busyObjections(context)) || edit.isHeldBy(problemObjections(facts.problems, true))) return
+  if (!releaseWatchdogs(edit, context)) return
   if (site.ceph?.noout === false && edit.host.noout !== 'set') {
     const work = { do: 'ceph-flags', set: true, flags: ['noout'] } as const
     if (!edit.hasDone(work)) return edit.send(work, { noout: 'requested' })
     edit.setHost({ noout: 'set' })
   }
-  const marks = { reboot: { bootId, kernel: boot.nextKernel, cycles: 0, survivor: survivorOf(site, scene.node.node) } }
+  const marks = {
+    reboot: { bootId, kernel: boot.nextKernel, cycles: 0, survivor: survivorOf(site, context.node.node) },
+  }
   if (triesKernel(edit.policy, boot) && edit.host.trial !== 'set') {
     const work = { do: 'try-kernel', kernel: boot.nextKernel, fallback: boot.runningKernel } as const
     if (!edit.hasDone(work)) return edit.send(work, { ...marks, trial: 'requested' })
     edit.setHost({ trial: 'set' })
   }
   const moved = new Set(edit.host.guests.map(({ guest }) => guest))
-  const keptStopped = startedByReboot(scene).flatMap(({ guest }) => (moved.has(guest) ? [] : [guest]))
+  const keptStopped = startedByReboot(context).flatMap(({ guest }) => (moved.has(guest) ? [] : [guest]))
   const booting = { result: 'incomplete', step: 'booting', since: edit.draft.now } as const
   edit.send({ do: 'reboot', bootId }, { ...marks, ...booting, keptStopped })
 }
@@ -58,7 +60,7 @@ export function reboot(edit: RunEdit, scene: FullScene): void {
  * Returns the stopped guests that Proxmox starts at boot. It skips HA guests (`startall` in PVE/API2/Nodes.pm), except
  * while HA ignores them, as it does during a reboot in a two-node cluster.
  */
-export function startedByReboot({ site, node }: Pick<Scene, 'site' | 'node'>): readonly UpdateGuest[] {
+export function startedByReboot({ site, node }: Pick<HostContext, 'site' | 'node'>): readonly UpdateGuest[] {
   const isHaReleased = survivorOf(site, node.node) !== undefined
   return guestsOn(site, node.node).filter(
     ({ running, onboot, ha }) => running === false && onboot && (!ha || isHaReleased),
@@ -66,20 +68,20 @@ export function startedByReboot({ site, node }: Pick<Scene, 'site' | 'node'>): r
 }
 
 /** Waits until the host has a new boot ID, has rejoined the cluster, and has its services and storages back. */
-export function awaitBoot(edit: RunEdit, sight: UpdateSight): void {
+export function awaitBoot(edit: UpdateRunEditor, observation: UpdateObservation): void {
   const { host, storages } = edit.host
   const expected = edit.host.reboot as Reboot
-  const inspected = sight.hosts[host]?.inspected
-  if (inspected?.ok !== true) return whileAway(edit, expected, inspected?.sentence ?? '')
-  if (inspected.facts.bootId === expected.bootId) return whileUnchanged(edit, expected)
-  const seen = fullSceneOf(edit.draft.state, sight, edit.host)
+  const inspected = observation.hosts[host]?.inspected
+  if (inspected?.ok !== true) return handleHostUnreachable(edit, expected, inspected?.sentence ?? '')
+  if (inspected.facts.bootId === expected.bootId) return handleNotRebooted(edit, expected)
+  const seen = inspectedHostContextOf(edit.draft.state, observation, edit.host)
   if (!seen.ok) return edit.wait(seen.code, seen.sentence)
-  const { site, node, facts } = seen.scene
+  const { site, node, facts } = seen.context
   // Without corosync a node describes itself as a single node with quorum.
   const missesSurvivor = expected.survivor !== undefined && !site.nodes.some((each) => each.node === expected.survivor)
-  if (!node.online || isAlone(site, host) || missesSurvivor)
+  if (!node.online || areOtherNodesOffline(site, host) || missesSurvivor)
     return edit.wait('not-member', `${host} has booted, but has not rejoined the cluster.`)
-  if (edit.isHeldBy(serviceObjections(seen.scene))) return
+  if (edit.isHeldBy(serviceObjections(seen.context))) return
   // The cluster is read after the new boot ID, so the confirmed storages are from this boot.
   const confirmed = node.storages.filter((storage) => storage.confirmed).map(({ storage }) => storage)
   const missing = storages.filter((name) => !confirmed.includes(name))
@@ -100,13 +102,13 @@ export function awaitBoot(edit: RunEdit, sight: UpdateSight): void {
   edit.go('starting-guests', { trial: undefined })
 }
 
-function whileUnchanged(edit: RunEdit, { bootId }: Reboot): void {
+function handleNotRebooted(edit: UpdateRunEditor, { bootId }: Reboot): void {
   if (edit.hasDone({ do: 'reboot', bootId })) {
     edit.wait('not-rebooted', `${edit.host.host} has accepted the reboot, but has not gone down.`)
   } else if (!edit.isSettling()) edit.go('rebooting')
 }
 
-function whileAway(edit: RunEdit, expected: Reboot, sshError: string): void {
+function handleHostUnreachable(edit: UpdateRunEditor, expected: Reboot, sshError: string): void {
   const { draft, policy, run } = edit
   const { host, trial } = edit.host
   if (operationOn(draft.state, host) !== undefined) return edit.rest('power-cycle', `${host} is being power-cycled.`)
@@ -114,7 +116,7 @@ function whileAway(edit: RunEdit, expected: Reboot, sshError: string): void {
   if (since === undefined || !edit.isPast(since, policy.rebootDeadlineMs)) {
     return edit.wait('booting', `${host} is rebooting.`)
   }
-  const late = `${host} is not back ${spell(policy.rebootDeadlineMs)} after its ${expected.cycles > 0 ? 'power cycle' : 'reboot'}`
+  const late = `${host} is not back ${durationText(policy.rebootDeadlineMs)} after its ${expected.cycles > 0 ? 'power cycle' : 'reboot'}`
   const subject = hostOf(draft.state, host)
   if (draft.state.hostsNow[host]?.verdict === 'up') {
     return edit.stop('ssh', `${late}: it responds to probes, but not to SSH. ${sshError}`)
@@ -128,7 +130,7 @@ function whileAway(edit: RunEdit, expected: Reboot, sshError: string): void {
   if (policy.onHungReboot !== 'cycle' || run.paused || subject === undefined || expected.cycles >= maxCycles) {
     return edit.stop('reboot-hung', `${late}. Check its console.`)
   }
-  const refusals = refusalsFor(draft.state, subject, 'update', draft.now).map(({ sentence }) => clause(sentence))
+  const refusals = refusalsFor(draft.state, subject, 'update', draft.now).map(({ sentence }) => asClause(sentence))
   if (refusals.length > 0) {
     const sentence = `${late}, and cannot be power-cycled: ${refusals.join('. ')}.`
     return edit.wait('reboot-hung', sentence, policy.rebootDeadlineMs + GUARD_WAIT_MS)

@@ -2,8 +2,8 @@ import { ownersOf, type SharedSetting } from '../../actions/shared-settings.ts'
 import type { UpdateGuest } from '../../state/features/update-observation.ts'
 import type { GuestMove } from '../../state/features/updates.ts'
 import { cephObjections } from '../checks.ts'
-import type { RunEdit } from '../run-edit.ts'
-import type { Scene } from '../scene.ts'
+import type { UpdateRunEditor } from '../run-edit.ts'
+import type { HostContext } from '../scene.ts'
 import { guestIn } from '../site.ts'
 import { GUEST_DOWN_MS, guestOf, lastFailureOf } from './drain.ts'
 import { finishHost, observesCanary } from './finish.ts'
@@ -15,16 +15,16 @@ const HA_RETURN_MS = 90_000
 const ONBOOT_MS = 90_000
 
 /** Starts the guests that were shut down, unless Proxmox already has. HA guests follow after the maintenance ends. */
-export function startGuests(edit: RunEdit, scene: Scene): void {
+export function startGuests(edit: UpdateRunEditor, context: HostContext): void {
   // HA ignores the shutdown of a guest that it regards as stopped, so it is armed only after those are down again.
   if (edit.host.haRelease !== undefined && edit.host.keptStopped?.length) {
-    if (!stopAgain(edit, scene)) return
-    if (scene.node.startsGuests || mayStillStart(edit)) return waitForOnboot(edit, scene)
+    if (!stopGuestsStartedByReboot(edit, context)) return
+    if (context.node.startsGuests || mayStillStart(edit)) return waitForOnboot(edit, context)
   }
   if (!rearmHa(edit)) return
   if (edit.host.trial !== undefined) {
     if (edit.host.hadFallback && edit.host.result !== 'updated') {
-      edit.note(`${scene.host} keeps its previous kernel as the default. Its next boot may try the new one once.`)
+      edit.note(`${context.host} keeps its previous kernel as the default. Its next boot may try the new one once.`)
     } else if (!edit.hasDone({ do: 'end-trial' })) {
       const failure = edit.tryTo({ do: 'end-trial' })
       if (failure === undefined) return
@@ -32,22 +32,22 @@ export function startGuests(edit: RunEdit, scene: Scene): void {
     }
     edit.setHost({ trial: undefined })
   }
-  if (scene.node.startsGuests) return waitForOnboot(edit, scene)
-  if (!stopAgain(edit, scene)) return
-  if (scene.site.ha.busy === undefined) noteReturned(edit, scene)
-  for (const move of awayFrom(edit)) {
-    const guest = guestOf(scene, move)
-    if (guest?.node === scene.node.node && !guest.ha && !bringBack(edit, scene, move, guest)) return
+  if (context.node.startsGuests) return waitForOnboot(edit, context)
+  if (!stopGuestsStartedByReboot(edit, context)) return
+  if (context.site.ha.busy === undefined) noteReturned(edit, context)
+  for (const move of guestsNotBack(edit)) {
+    const guest = guestOf(context, move)
+    if (guest?.node === context.node.node && !guest.ha && !bringBack(edit, context, move, guest)) return
   }
-  if (mayStillStart(edit)) return waitForOnboot(edit, scene)
+  if (mayStillStart(edit)) return waitForOnboot(edit, context)
   edit.go('leaving-maintenance')
 }
 
-function mayStillStart(edit: RunEdit): boolean {
+function mayStillStart(edit: UpdateRunEditor): boolean {
   return Boolean(edit.host.keptStopped?.length) && edit.sinceMs(edit.host.since) < ONBOOT_MS
 }
 
-function waitForOnboot(edit: RunEdit, { host }: Scene): void {
+function waitForOnboot(edit: UpdateRunEditor, { host }: HostContext): void {
   edit.wait('guests-starting', `${host} is starting its guests.`)
 }
 
@@ -55,7 +55,7 @@ function waitForOnboot(edit: RunEdit, { host }: Scene): void {
  * Shuts down the guests that were stopped before the reboot and were started by it. Returns true if none of them is
  * running.
  */
-function stopAgain(edit: RunEdit, { site, node }: Scene): boolean {
+function stopGuestsStartedByReboot(edit: UpdateRunEditor, { site, node }: HostContext): boolean {
   for (const id of edit.host.keptStopped ?? []) {
     const guest = guestIn(site, id)
     const work = { do: 'stop-guest', node: node.node, guest: id, timeoutMs: guest?.downMs ?? GUEST_DOWN_MS } as const
@@ -74,12 +74,14 @@ function stopAgain(edit: RunEdit, { site, node }: Scene): boolean {
 }
 
 /** Records, in a single change, the guests that are already running on their host again. */
-function noteReturned(edit: RunEdit, scene: Scene): void {
-  const returned = edit.host.guests.filter((move) => move.step === 'away' && isBack(scene, move, guestOf(scene, move)))
+function noteReturned(edit: UpdateRunEditor, context: HostContext): void {
+  const returned = edit.host.guests.filter(
+    (move) => move.step === 'away' && isBack(context, move, guestOf(context, move)),
+  )
   edit.setGuests(returned.map((move) => ({ ...move, step: 'back' })))
 }
 
-function isBack({ node }: Scene, { way }: GuestMove, guest: UpdateGuest | undefined): boolean {
+function isBack({ node }: HostContext, { way }: GuestMove, guest: UpdateGuest | undefined): boolean {
   // A reboot while HA was released starts the guest without HA, which would shut it down again.
   if (way === 'shut-down' && guest?.isStoppedInHa) return false
   return guest?.node === node.node && guest.running === true && guest.lock !== 'migrate'
@@ -89,7 +91,7 @@ function isBack({ node }: Scene, { way }: GuestMove, guest: UpdateGuest | undefi
  * Ends HA maintenance. The command is sent even if maintenance is not visible, because the command that enables it may
  * still be queued.
  */
-export function leaveMaintenance(edit: RunEdit, { node, host }: Scene): void {
+export function leaveMaintenance(edit: UpdateRunEditor, { node, host }: HostContext): void {
   const work = { do: 'maintenance', target: node.node, enable: false } as const
   if (hasToUndo(edit, 'ha-maintenance') && !edit.hasDone(work)) {
     const failure = edit.tryTo(work)
@@ -100,17 +102,17 @@ export function leaveMaintenance(edit: RunEdit, { node, host }: Scene): void {
   edit.go('returning-guests', { maintenance: undefined })
 }
 
-export function returnGuests(edit: RunEdit, scene: Scene): void {
-  const { site } = scene
-  if (!stopAgain(edit, scene)) return
-  if (site.ha.busy === undefined) noteReturned(edit, scene)
-  for (const move of awayFrom(edit)) {
-    const guest = guestOf(scene, move)
+export function returnGuests(edit: UpdateRunEditor, context: HostContext): void {
+  const { site } = context
+  if (!stopGuestsStartedByReboot(edit, context)) return
+  if (site.ha.busy === undefined) noteReturned(edit, context)
+  for (const move of guestsNotBack(edit)) {
+    const guest = guestOf(context, move)
     if (guest?.ha && site.ha.busy !== undefined) return edit.wait('ha-transition', site.ha.busy)
     if (guest?.ha && site.ha.disarmed)
       return edit.wait('ha-disarmed', `HA is disarmed, so it cannot bring ${move.name} back.`)
-    if (guest === undefined) leave(edit, move, `${move.name} no longer exists.`)
-    else if (!bringBack(edit, scene, move, guest)) return
+    if (guest === undefined) leaveGuestAsIs(edit, move, `${move.name} no longer exists.`)
+    else if (!bringBack(edit, context, move, guest)) return
   }
   const goesOn = edit.run.abortedBy === undefined && edit.host.trouble === undefined
   if (hasToUndo(edit, 'noout')) {
@@ -127,12 +129,12 @@ export function returnGuests(edit: RunEdit, scene: Scene): void {
  * Reports whether the update has to undo a setting. One that was already in place was made by hand, and stays. No other
  * feature owns a setting while a run takes steps.
  */
-function hasToUndo({ draft, host }: RunEdit, setting: SharedSetting): boolean {
+function hasToUndo({ draft, host }: UpdateRunEditor, setting: SharedSetting): boolean {
   return ownersOf(draft.state, host.cluster, setting).some(({ id }) => id === 'update')
 }
 
 /** Returns the guests that are not back yet, in the order in which Proxmox would start them. */
-function awayFrom({ host }: RunEdit): readonly GuestMove[] {
+function guestsNotBack({ host }: UpdateRunEditor): readonly GuestMove[] {
   return host.guests.filter(({ step }) => step === 'leaving' || step === 'away').toReversed()
 }
 
@@ -140,59 +142,59 @@ function awayFrom({ host }: RunEdit): readonly GuestMove[] {
  * Takes the next step for one guest. Returns true once it is back or has been given up, so that one failure does not
  * block the others.
  */
-function bringBack(edit: RunEdit, scene: Scene, move: GuestMove, guest: UpdateGuest): boolean {
-  const isHome = guest.node === scene.node.node
-  const isNodeUp = scene.site.nodes.some(({ node, online }) => node === guest.node && online)
+function bringBack(edit: UpdateRunEditor, context: HostContext, move: GuestMove, guest: UpdateGuest): boolean {
+  const isHome = guest.node === context.node.node
+  const isNodeUp = context.site.nodes.some(({ node, online }) => node === guest.node && online)
   if (!isNodeUp) return giveUp(edit, move, `${guest.name} is on ${guest.node}, which is offline.`)
   // After an abort, an earlier migration or shutdown may not be visible yet.
   if (move.step === 'leaving' && edit.isSettling()) return false
-  if (isBack(scene, move, guest)) {
+  if (isBack(context, move, guest)) {
     edit.setGuests([{ ...move, step: 'back' }])
     return true
   }
   if (guest.locked) edit.wait('guest-locked', `${guest.name} is locked (${guest.lock}).`)
   else if (guest.running === undefined) edit.waitBriefly('guest-unknown', `The state of ${guest.name} is not known.`)
-  else return isHome ? start(edit, move, guest) : migrateBack(edit, scene, move, guest)
+  else return isHome ? start(edit, move, guest) : migrateBack(edit, context, move, guest)
   return false
 }
 
-function start(edit: RunEdit, move: GuestMove, guest: UpdateGuest): boolean {
+function start(edit: UpdateRunEditor, move: GuestMove, guest: UpdateGuest): boolean {
   // A container that has just been migrated is listed as stopped for a moment.
   if (move.target !== undefined && edit.isSettling()) return false
   const failure = edit.tryTo({ do: 'start-guest', node: guest.node, guest: guest.guest })
   return failure !== undefined && giveUp(edit, move, failure + lastFailureOf(guest))
 }
 
-function migrateBack(edit: RunEdit, scene: Scene, move: GuestMove, guest: UpdateGuest): boolean {
+function migrateBack(edit: UpdateRunEditor, context: HostContext, move: GuestMove, guest: UpdateGuest): boolean {
   const { name, node, running, downMs: timeoutMs = GUEST_DOWN_MS } = guest
   if (guest.ha && edit.sinceMs(edit.host.since) < HA_RETURN_MS) {
-    edit.wait('ha-moving', `HA has not moved ${name} back to ${scene.host} yet.`)
+    edit.wait('ha-moving', `HA has not moved ${name} back to ${context.host} yet.`)
     return false
   }
   // A person may have stopped the guest on the other node, so it is not started.
   if (!running) return !edit.isSettling() && giveUp(edit, move, `${name} was moved to ${node}, and is not running.`)
-  if (isNewer(edit, scene, node) && guest.guest.startsWith('qemu/')) {
-    return leave(edit, move, `${name} stays on ${node}: a VM cannot safely migrate back to an older QEMU.`)
+  if (isNewer(edit, context, node) && guest.guest.startsWith('qemu/')) {
+    return leaveGuestAsIs(edit, move, `${name} stays on ${node}: a VM cannot safely migrate back to an older QEMU.`)
   }
-  const failure = edit.tryTo({ do: 'migrate-guest', node, guest: guest.guest, target: scene.node.node, timeoutMs })
+  const failure = edit.tryTo({ do: 'migrate-guest', node, guest: guest.guest, target: context.node.node, timeoutMs })
   return failure !== undefined && giveUp(edit, move, `${name} stays on ${node}. ${failure}${lastFailureOf(guest)}`)
 }
 
 /** Reports whether that node has the new packages while the current host does not. */
-function isNewer({ run, host: own }: RunEdit, { site }: Scene, name: string): boolean {
+function isNewer({ run, host: own }: UpdateRunEditor, { site }: HostContext, name: string): boolean {
   if (own.work?.packages === 0 || own.upgrade?.state === 'done') return false
   const host = site.nodes.find(({ node }) => node === name)?.host
   return run.hosts.some((each) => each.host === host && (each.upgrade !== undefined || each.work?.packages === 0))
 }
 
 /** Records that a guest is left as it is, with a note for the report. */
-function leave(edit: RunEdit, move: GuestMove, sentence: string): true {
+function leaveGuestAsIs(edit: UpdateRunEditor, move: GuestMove, sentence: string): true {
   edit.note(sentence)
   edit.setGuests([{ ...move, step: 'left' }])
   return true
 }
 
-function giveUp(edit: RunEdit, move: GuestMove, sentence: string): true {
+function giveUp(edit: UpdateRunEditor, move: GuestMove, sentence: string): true {
   edit.noteTrouble('guest-not-back', sentence)
-  return leave(edit, move, sentence)
+  return leaveGuestAsIs(edit, move, sentence)
 }

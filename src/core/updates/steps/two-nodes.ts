@@ -1,9 +1,9 @@
-import { letGo, ownersOf } from '../../actions/shared-settings.ts'
+import { decideRelease, ownersOf } from '../../actions/shared-settings.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { list } from '../../phrase.ts'
 import type { HostUpdate } from '../../state/features/updates.ts'
-import type { RunEdit } from '../run-edit.ts'
-import type { Scene } from '../scene.ts'
+import type { UpdateRunEditor } from '../run-edit.ts'
+import type { HostContext } from '../scene.ts'
 import { survivorOf } from '../site.ts'
 
 type HaRelease = NonNullable<HostUpdate['haRelease']>
@@ -13,7 +13,7 @@ type HaRelease = NonNullable<HostUpdate['haRelease']>
  * fences itself if its LRM holds the watchdog. Returns true if no LRM holds or can take the watchdog. Otherwise it asks
  * HA to release the watchdogs, or waits.
  */
-export function releaseWatchdogs(edit: RunEdit, { site, node }: Scene): boolean {
+export function releaseWatchdogs(edit: UpdateRunEditor, { site, node }: HostContext): boolean {
   if (survivorOf(site, node.node) === undefined) return true
   const { disarmed, services, holding } = site.ha
   if ((disarmed || services.length === 0) && holding.length === 0) return true
@@ -27,7 +27,7 @@ export function releaseWatchdogs(edit: RunEdit, { site, node }: Scene): boolean 
   return false
 }
 
-function releaseFor({ host, run }: RunEdit, { canDisarm, services }: Scene['site']['ha']): HaRelease {
+function releaseFor({ host, run }: UpdateRunEditor, { canDisarm, services }: HostContext['site']['ha']): HaRelease {
   const known = host.haRelease
   // The client refuses to disarm HA while one node still has an older version, such as after the first host's upgrade.
   const isRefused = run.lastAction?.result?.code === 'not-supported'
@@ -44,11 +44,11 @@ function releaseFor({ host, run }: RunEdit, { canDisarm, services }: Scene['site
  * Undoes the release of the watchdogs, and reports whether that is done. It is called only while the cluster has
  * quorum.
  */
-export function rearmHa(edit: RunEdit): boolean {
+export function rearmHa(edit: UpdateRunEditor): boolean {
   const { haRelease, cluster } = edit.host
   if (haRelease === undefined) return true
   const others = haRelease.way === 'disarm' ? ownersOf(edit.draft.state, cluster, 'ha-disarmed', 'update') : []
-  const next = letGo(others)
+  const next = decideRelease(others)
   const { isUndoing: _, ...way } = haRelease
   const work = { do: 'arm-ha', ...way } as const
   if (next.do === 'leave' || edit.hasDone(work)) {

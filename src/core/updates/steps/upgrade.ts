@@ -1,9 +1,9 @@
-import { spell } from '../../phrase.ts'
-import type { HostSight } from '../../state/features/update-observation.ts'
+import { durationText } from '../../phrase.ts'
+import type { HostObservation } from '../../state/features/update-observation.ts'
 import type { HostUpdate, UpdateRun } from '../../state/features/updates.ts'
 import { busyObjections, problemObjections, rebootReasonsOf, serviceObjections } from '../checks.ts'
-import type { RunEdit } from '../run-edit.ts'
-import type { FullScene } from '../scene.ts'
+import type { UpdateRunEditor } from '../run-edit.ts'
+import type { InspectedHostContext } from '../scene.ts'
 import { releaseWatchdogs } from './two-nodes.ts'
 
 /** An upgrade may restart the network and sshd, but that never takes this long. */
@@ -13,43 +13,47 @@ const UNREACHABLE_MS = 5 * 60_000
  * Returns the name of the upgrade's systemd unit. It includes the start time, because run IDs restart at 1 after the
  * state is lost.
  */
-export function unitOf({ id, startedS }: UpdateRun, attempt: number): string {
+export function upgradeUnitName({ id, startedS }: UpdateRun, attempt: number): string {
   return `proxmox-watchdog-${id}-${startedS}-upgrade-${attempt}`
 }
 
-export function upgrade(edit: RunEdit, scene: FullScene): void {
+export function upgrade(edit: UpdateRunEditor, context: InspectedHostContext): void {
   const { host, run, policy } = edit
-  if (edit.isHeldBy(busyObjections(scene))) return
-  if (host.work?.packages === 0 || host.upgrade?.state === 'done') return afterUpgrade(edit, scene)
+  if (edit.isHeldBy(busyObjections(context))) return
+  if (host.work?.packages === 0 || host.upgrade?.state === 'done') return afterUpgrade(edit, context)
   if (host.work?.restartsCluster === true || host.work?.rebootReasons.length !== 0) {
-    if (!releaseWatchdogs(edit, scene)) return
+    if (!releaseWatchdogs(edit, context)) return
   }
   // A unit runs only once, so a start that may have been lost keeps its name, and only a failure gets a new one.
   const attempt = (host.upgrade?.attempt ?? 1) + (host.upgrade?.state === 'failed' ? 1 : 0)
   const { changedFiles, upgradeDeadlineMs: deadlineMs } = policy
   edit.send(
-    { do: 'upgrade', unit: unitOf(run, attempt), securityOnly: run.securityOnly, changedFiles, deadlineMs },
+    { do: 'upgrade', unit: upgradeUnitName(run, attempt), securityOnly: run.securityOnly, changedFiles, deadlineMs },
     { result: 'incomplete', upgrade: { attempt, state: 'running', since: edit.draft.now } },
   )
 }
 
 /** Decides on the reboot from the host's current state, regardless of what the check predicted. */
-function afterUpgrade(edit: RunEdit, scene: FullScene): void {
-  const rebootReasons = rebootReasonsOf(scene.facts)
+function afterUpgrade(edit: UpdateRunEditor, context: InspectedHostContext): void {
+  const rebootReasons = rebootReasonsOf(context.facts)
   const reboots = rebootReasons.length > 0
-  if (edit.isHeldBy([...problemObjections(scene.facts.problems, reboots), ...serviceObjections(scene)])) return
+  if (edit.isHeldBy([...problemObjections(context.facts.problems, reboots), ...serviceObjections(context)])) return
   const work = edit.host.work && { ...edit.host.work, rebootReasons }
   if (reboots) edit.go('rebooting', { work })
   else edit.go('starting-guests', { work, result: 'updated' })
 }
 
 /** Monitors a running upgrade, even during a pause or a power failure, because other features wait for it to end. */
-export function watchUpgrade(edit: RunEdit, known: NonNullable<HostUpdate['upgrade']>, { inspected }: HostSight): void {
+export function watchUpgrade(
+  edit: UpdateRunEditor,
+  known: NonNullable<HostUpdate['upgrade']>,
+  { inspected }: HostObservation,
+): void {
   const { host } = edit.host
   if (!inspected.ok) {
     if (known.unreachableSince === undefined) edit.setHost({ upgrade: { ...known, unreachableSince: edit.draft.now } })
     else if (edit.isPast(known.unreachableSince, UNREACHABLE_MS)) {
-      const sentence = `${host} has not been reachable for ${spell(UNREACHABLE_MS)} during its upgrade. It is not power-cycled, since dpkg may be running; check its console.`
+      const sentence = `${host} has not been reachable for ${durationText(UNREACHABLE_MS)} during its upgrade. It is not power-cycled, since dpkg may be running; check its console.`
       edit.stop('upgrade-unreachable', `${sentence} ${inspected.sentence}`)
     }
     return
@@ -64,11 +68,11 @@ export function watchUpgrade(edit: RunEdit, known: NonNullable<HostUpdate['upgra
   else if (state === 'done' && sentence !== undefined) edit.note(sentence)
 }
 
-function whileRunning(edit: RunEdit, { since, attempt }: NonNullable<HostUpdate['upgrade']>, doing = ''): void {
+function whileRunning(edit: UpdateRunEditor, { since, attempt }: NonNullable<HostUpdate['upgrade']>, doing = ''): void {
   const { host } = edit.host
   const { upgradeDeadlineMs } = edit.policy
   if (edit.isPast(since, upgradeDeadlineMs)) {
-    const sentence = `The upgrade of ${host} is still running after ${spell(upgradeDeadlineMs)}, in unit ${unitOf(edit.run, attempt)}. It is left to run.`
+    const sentence = `The upgrade of ${host} is still running after ${durationText(upgradeDeadlineMs)}, in unit ${upgradeUnitName(edit.run, attempt)}. It is left to run.`
     edit.stop('upgrade-overdue', `${sentence} ${doing}`.trim())
   } else edit.rest('upgrade-running', `${host} is installing packages. ${doing}`.trim())
 }

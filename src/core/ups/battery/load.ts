@@ -1,14 +1,14 @@
-import { isHeard, supplyOf, unitOf, wordsOf } from '../../queries/supply.ts'
+import { hasFreshStatus, statusReadingOf, supplyOf, unitOf } from '../../queries/supply.ts'
 import type { OutageUnit } from '../../state/features/ups.ts'
 import type { State } from '../../state/types.ts'
-import type { FedHost, UpsPolicy } from '../../state/ups-policy.ts'
+import type { UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { type At, elapsedMs } from '../../time.ts'
-import type { OutageEdit } from '../outage-edit.ts'
+import type { OutageEditor } from '../outage-edit.ts'
 
 /**
  * The assumed share of a UPS's load that is not hosts, such as switches and its own losses, if that is not measured.
  */
-const SUPPOSED_REST_RATIO = 0.2
+const ASSUMED_OTHER_LOAD_RATIO = 0.2
 
 /** The interval at which the energy is summed up. Each update costs a write. */
 const METER_EVERY_MS = 15_000
@@ -32,11 +32,11 @@ export function loadsOf(state: State, policy: UpsPolicy, unit: string): UnitLoad
   const watts = state.upsNow[unit]?.heard?.watts
   const known = metered.flatMap(({ watts: own }) => (own === undefined ? [] : [own]))
   const sum = known.reduce((all, own) => all + own, 0)
-  const total = Math.max(watts ?? sum / (1 - SUPPOSED_REST_RATIO), sum)
+  const total = Math.max(watts ?? sum / (1 - ASSUMED_OTHER_LOAD_RATIO), sum)
   const isMetered = known.length > 0 && total > 0
   const spare = isMetered ? total - sum : 1
   const unknown = metered.length - known.length
-  const share = unknown === 0 ? 0 : (spare * (1 - SUPPOSED_REST_RATIO)) / unknown
+  const share = unknown === 0 ? 0 : (spare * (1 - ASSUMED_OTHER_LOAD_RATIO)) / unknown
   const whole = isMetered ? total : 1
   const hosts = metered.map(({ host, watts: own }) => ({
     host,
@@ -51,7 +51,7 @@ export function loadsOf(state: State, policy: UpsPolicy, unit: string): UnitLoad
 export function loadPercentOf(state: State, policy: UpsPolicy, name: string, now: At): number | undefined {
   const unit = unitOf(policy, name)
   const heard = state.upsNow[name]?.heard
-  if (unit === undefined || heard === undefined || !isHeard(state, unit, now)) return undefined
+  if (unit === undefined || heard === undefined || !hasFreshStatus(state, unit, now)) return undefined
   const { loadPercent, watts, nominalWatts = unit.nominalWatts } = heard
   if (loadPercent !== undefined) return loadPercent
   return watts === undefined || nominalWatts === undefined ? undefined : (watts / nominalWatts) * 100
@@ -61,7 +61,12 @@ export function loadPercentOf(state: State, policy: UpsPolicy, name: string, now
  * Returns a host's load in percent of its UPS's capacity, using the highest value if it has several. Returns undefined
  * if none reports its load.
  */
-export function takenPercentOf(state: State, policy: UpsPolicy, { host, units }: FedHost, now: At): number | undefined {
+export function hostLoadPercent(
+  state: State,
+  policy: UpsPolicy,
+  { host, units }: UpsHostPolicy,
+  now: At,
+): number | undefined {
   const parts = units.flatMap((unit) => {
     const load = loadPercentOf(state, policy, unit, now)
     const own = loadsOf(state, policy, unit).hosts.find((each) => each.host === host)
@@ -84,30 +89,30 @@ function wattsOf(state: State, host: string): number | undefined {
 }
 
 /** Records each UPS's time on battery, lowest charge and delivered energy. */
-export function meterUnits(edit: OutageEdit): void {
+export function meterUnits(edit: OutageEditor): void {
   const { policy, state, now } = edit
   for (const unit of policy.units) {
     const isDraining = supplyOf(state, unit, now) === 'battery'
     const before = edit.outage.units[unit.name]
     if (!isDraining && before?.since === undefined) continue
-    const metered = isDraining ? drain(edit, unit.name, before) : stop(edit, before)
-    const isSeen = !isDraining || (isHeard(state, unit, now) && !isOff(state, unit.name))
+    const metered = isDraining ? meterDischarge(edit, unit.name, before) : stopMetering(edit, before)
+    const isSeen = !isDraining || (hasFreshStatus(state, unit, now) && !isOff(state, unit.name))
     const after = metered === undefined || isSeen || metered.unseen ? metered : { ...metered, unseen: true as const }
     if (after !== undefined && after !== before) edit.set({ units: { ...edit.outage.units, [unit.name]: after } })
   }
 }
 
 function isOff(state: State, unit: string): boolean {
-  return wordsOf(state.upsNow[unit])?.status.includes('OFF') === true
+  return statusReadingOf(state.upsNow[unit])?.status.includes('OFF') === true
 }
 
-function stop({ now }: OutageEdit, before: OutageUnit | undefined): OutageUnit | undefined {
+function stopMetering({ now }: OutageEditor, before: OutageUnit | undefined): OutageUnit | undefined {
   if (before?.since === undefined) return before
   const { since, meteredAt: _metered, ...rest } = before
   return { ...rest, onBatteryMs: before.onBatteryMs + elapsedMs(since, now) }
 }
 
-function drain(edit: OutageEdit, unit: string, before: OutageUnit | undefined): OutageUnit {
+function meterDischarge(edit: OutageEditor, unit: string, before: OutageUnit | undefined): OutageUnit {
   const { now, state } = edit
   if (before?.since === undefined) {
     const since = state.upsUnits[unit]?.since ?? now

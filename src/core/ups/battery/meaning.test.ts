@@ -7,7 +7,7 @@ import { apply } from '../../state/apply.ts'
 import type { UpsReading } from '../../state/features/ups-site.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../state/initial.ts'
 import type { Event, State } from '../../state/types.ts'
-import type { FedHost } from '../../state/ups-policy.ts'
+import type { UpsHostPolicy } from '../../state/ups-policy.ts'
 import type { At } from '../../time.ts'
 
 /** The reading that a UPS returns from now on, or `undefined` if it does not respond. */
@@ -24,8 +24,8 @@ class Site {
   state: State
   #nowS = 0
 
-  constructor(onBatteryWhen: FedHost['onBatteryWhen'] = 'all') {
-    const fed = { ...UPS.hosts[0], host: 'pve1', units: ['left', 'right'], onBatteryWhen } as FedHost
+  constructor(onBatteryWhen: UpsHostPolicy['onBatteryWhen'] = 'all') {
+    const fed = { ...UPS.hosts[0], host: 'pve1', units: ['left', 'right'], onBatteryWhen } as UpsHostPolicy
     const units = ['left', 'right'].map((name) => ({ name, deadMs: 15 * SECOND }))
     const stages = [{ name: 'all', afterMs: 3_600 * SECOND, shedTags: [], hosts: ['pve1'] }]
     const ups = { ...UPS, units, hosts: [fed], stages }

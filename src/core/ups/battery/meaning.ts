@@ -11,13 +11,13 @@ const NO_INPUT_VOLTS = 50
 const DRAINED_PERCENT = 5
 const DRAINED_WITHIN_MS = 30 * 60_000
 /** A runtime this short is implausible for a battery that is at least half full, unless the UPS reports `LB`. */
-const ODD_RUNTIME_MS = 60_000
+const IMPLAUSIBLE_RUNTIME_MS = 60_000
 const HALF_PERCENT = 50
 /** Some UPSes never report `OL` again, so one on bypass counts as on mains after this long without `OB`. */
-const BYPASS_HOLDS_MS = 10 * 60_000
+const BYPASS_ASSUME_MAINS_MS = 10 * 60_000
 
 /** The interpretation of one UPS poll, with implausible values removed. */
-export type Meaning = {
+export type InterpretedReading = {
   readonly reading: UpsReading
   /** The power source, or undefined if the status flags do not show it. */
   readonly supply: Supply | undefined
@@ -37,16 +37,23 @@ export type Meaning = {
  *   811).
  * - `ACFAIL` (belkinunv) means that the input has failed, regardless of other flags.
  */
-export function meaningOf(raw: UpsReading, row: UnitRow | undefined, before: UnitNow | undefined): Meaning {
+export function interpretReading(
+  raw: UpsReading,
+  row: UnitRow | undefined,
+  before: UnitNow | undefined,
+): InterpretedReading {
   const tells = sensors(raw, row)
-  const reading = believed(raw, tells)
+  const reading = dropImplausibleValues(raw, tells)
   const hasInput = inputOf(reading, tells)
   const discharging = dischargingSince(reading, before)
   const isDraining = hasInput === undefined && drains(reading, row, before, discharging)
-  return { reading, supply: supplyBy(reading, row, hasInput, isDraining), tells, discharging }
+  return { reading, supply: supplyFromFlags(reading, row, hasInput, isDraining), tells, discharging }
 }
 
-function sensors({ chargePercent = 0, inputVolts = 0 }: UpsReading, row: UnitRow | undefined): Meaning['tells'] {
+function sensors(
+  { chargePercent = 0, inputVolts = 0 }: UpsReading,
+  row: UnitRow | undefined,
+): InterpretedReading['tells'] {
   const before = row?.tells ?? ((row?.chargePercent ?? 0) > 0 ? (['charge'] as const) : [])
   const isNew = { charge: chargePercent > 0, volts: inputVolts >= NO_INPUT_VOLTS }
   const now = (['charge', 'volts'] as const).filter((name) => isNew[name] || before.includes(name))
@@ -58,14 +65,14 @@ function sensors({ chargePercent = 0, inputVolts = 0 }: UpsReading, row: UnitRow
  * which would come long before. A runtime of 0 is dropped because many drivers report it when they have no estimate
  * (nutdrv_qx without `runtimecal`).
  */
-function believed(raw: UpsReading, tells: Meaning['tells']): UpsReading {
+function dropImplausibleValues(raw: UpsReading, tells: InterpretedReading['tells']): UpsReading {
   const { chargePercent, runtimeMs, ...rest } = raw
   const isLow = raw.status.includes('LB')
   const isOnBattery = raw.status.includes('OB')
   const isCharge =
     chargePercent !== undefined && (chargePercent > 0 || (isOnBattery ? isLow : tells.includes('charge')))
   const charge = isCharge ? Math.min(100, chargePercent) : undefined
-  const isOdd = runtimeMs !== undefined && runtimeMs <= ODD_RUNTIME_MS && (charge ?? 0) >= HALF_PERCENT
+  const isOdd = runtimeMs !== undefined && runtimeMs <= IMPLAUSIBLE_RUNTIME_MS && (charge ?? 0) >= HALF_PERCENT
   const isRuntime = runtimeMs !== undefined && ((isOnBattery && isLow) || (runtimeMs > 0 && !isOdd))
   return {
     ...rest,
@@ -75,7 +82,7 @@ function believed(raw: UpsReading, tells: Meaning['tells']): UpsReading {
 }
 
 /** Reports whether mains is present at the input, or returns undefined if the UPS does not say. */
-function inputOf({ status, inputVolts }: UpsReading, tells: Meaning['tells']): boolean | undefined {
+function inputOf({ status, inputVolts }: UpsReading, tells: InterpretedReading['tells']): boolean | undefined {
   if (status.includes('ACFAIL')) return false
   return inputVolts === undefined || !tells.includes('volts') ? undefined : inputVolts >= NO_INPUT_VOLTS
 }
@@ -112,7 +119,7 @@ function drains(
  * Derives the power source from the status flags. A calibration drains the battery on purpose and is not a power
  * failure; upsmon treats `OB LB CAL` the same way.
  */
-function supplyBy(
+function supplyFromFlags(
   { status, at }: UpsReading,
   row: UnitRow | undefined,
   hasInput: boolean | undefined,
@@ -122,7 +129,7 @@ function supplyBy(
   if (says('OB') && (!says('CAL') || hasInput === false)) return 'battery'
   if (says('DISCHRG') && hasInput === false) return 'battery'
   if (says('OL')) return isDraining && !says('CAL') ? 'battery' : 'mains'
-  if (says('CAL') || says('BYPASS')) return withoutOl(row, at)
+  if (says('CAL') || says('BYPASS')) return supplyWithoutOlFlag(row, at)
   return says('DISCHRG') ? 'battery' : undefined
 }
 
@@ -130,8 +137,8 @@ function supplyBy(
  * Returns the power source during bypass or calibration without `OL`. After a power failure, the return of mains is not
  * assumed at once.
  */
-function withoutOl(row: UnitRow | undefined, at: At): Supply {
+function supplyWithoutOlFlag(row: UnitRow | undefined, at: At): Supply {
   if (row === undefined || row.supply === 'mains') return 'mains'
-  const isLong = row.supply === 'unknown' && elapsedMs(row.since, at) >= BYPASS_HOLDS_MS
+  const isLong = row.supply === 'unknown' && elapsedMs(row.since, at) >= BYPASS_ASSUME_MAINS_MS
   return isLong ? 'mains' : 'unknown'
 }

@@ -1,18 +1,18 @@
 import { list } from '../../phrase.ts'
-import { batteriesOf, isHeard, saysOff, unitOf, wordsOf } from '../../queries/supply.ts'
+import { batteriesOf, hasFreshStatus, reportsOutputOff, statusReadingOf, unitOf } from '../../queries/supply.ts'
 import type { PowerOutage, UnitRow } from '../../state/features/ups.ts'
 import { roundOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
-import type { FedHost, UnitPolicy, UpsPolicy } from '../../state/ups-policy.ts'
+import type { UnitPolicy, UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { type At, elapsedMs } from '../../time.ts'
 
 /** A new process waits this long for its own reading of a UPS before it acts on the stored one. */
-const FIRST_WORD_MS = 30_000
+const FIRST_READING_WAIT_MS = 30_000
 
 /** Returns the UPSes that put the host on battery and whose status is reliable enough to act on. */
-export function drainingUnits(state: State, policy: UpsPolicy, host: FedHost, now: At): readonly UnitRow[] {
+export function drainingUnits(state: State, policy: UpsPolicy, host: UpsHostPolicy, now: At): readonly UnitRow[] {
   const isAwaited =
-    host.onBatteryWhen === 'all' && host.units.some((name) => isFirstWordAwaited(state, policy, name, now))
+    host.onBatteryWhen === 'all' && host.units.some((name) => isFirstReadingPending(state, policy, name, now))
   return isAwaited ? [] : batteriesOf(state, policy, host, now).filter((row) => mayActOn(state, row, now))
 }
 
@@ -24,13 +24,13 @@ export function drainingUnits(state: State, policy: UpsPolicy, host: FedHost, no
 function mayActOn(state: State, row: UnitRow, now: At): boolean {
   if (state.upsNow[row.unit]?.heard !== undefined) return true
   if (row.heardAt.bootId !== now.bootId) return false
-  return elapsedMs(roundOf(state).startedAt, now) >= FIRST_WORD_MS
+  return elapsedMs(roundOf(state).startedAt, now) >= FIRST_READING_WAIT_MS
 }
 
 /** Reports whether a new process is still waiting for its first reading of a UPS, which may be back on mains by now. */
-function isFirstWordAwaited(state: State, policy: UpsPolicy, name: string, now: At): boolean {
+function isFirstReadingPending(state: State, policy: UpsPolicy, name: string, now: At): boolean {
   const known = state.upsNow[name]
-  if (wordsOf(known) !== undefined || known?.heard !== undefined) return false
+  if (statusReadingOf(known) !== undefined || known?.heard !== undefined) return false
   const patienceMs = unitOf(policy, name)?.deadMs ?? 0
   return elapsedMs(known?.silentSince ?? roundOf(state).startedAt, now) <= patienceMs
 }
@@ -48,7 +48,7 @@ export function batteryOf(
   state: State,
   policy: UpsPolicy,
   outage: PowerOutage,
-  host: FedHost,
+  host: UpsHostPolicy,
   now: At,
 ): Battery | undefined {
   const rows = drainingUnits(state, policy, host, now)
@@ -57,14 +57,14 @@ export function batteryOf(
   // The last reported charge of a UPS that is off or unreachable is ignored while another UPS is draining.
   const alive = isAll ? rows.filter(({ unit }) => isAlive(state, policy, unit, now)) : []
   const each = (alive.length === 0 ? rows : alive).map((row) =>
-    leftOf(state, unitOf(policy, row.unit), outage, row, now),
+    remainingBattery(state, unitOf(policy, row.unit), outage, row, now),
   )
   const times = each.map(({ onBatteryMs }) => onBatteryMs)
-  const chargePercent = pick(
+  const chargePercent = bestOrWorst(
     each.map((one) => one.chargePercent),
     isAll,
   )
-  const runtimeMs = pick(
+  const runtimeMs = bestOrWorst(
     each.map((one) => one.runtimeMs),
     isAll,
   )
@@ -78,17 +78,17 @@ export function batteryOf(
 
 function isAlive(state: State, policy: UpsPolicy, name: string, now: At): boolean {
   const unit = unitOf(policy, name)
-  return unit !== undefined && isHeard(state, unit, now) && !saysOff(state.upsNow[name])
+  return unit !== undefined && hasFreshStatus(state, unit, now) && !reportsOutputOff(state.upsNow[name])
 }
 
-function pick(numbers: readonly (number | undefined)[], best: boolean): number | undefined {
+function bestOrWorst(numbers: readonly (number | undefined)[], best: boolean): number | undefined {
   const known = numbers.filter((one) => one !== undefined)
   if (known.length === 0) return undefined
   return best ? Math.max(...known) : Math.min(...known)
 }
 
 /** Returns the remaining battery of one UPS. If it is not responding, its last reported runtime is counted down. */
-function leftOf(
+function remainingBattery(
   state: State,
   unit: UnitPolicy | undefined,
   outage: PowerOutage,
@@ -99,7 +99,7 @@ function leftOf(
   const running = part?.since === undefined ? 0 : elapsedMs(part.since, now)
   const heard = state.upsNow[row.unit]?.heard
   const last = heard ?? { at: row.heardAt, chargePercent: row.chargePercent, runtimeMs: row.runtimeMs }
-  const sinceMs = unit !== undefined && isHeard(state, unit, now) ? 0 : elapsedMs(last.at, now)
+  const sinceMs = unit !== undefined && hasFreshStatus(state, unit, now) ? 0 : elapsedMs(last.at, now)
   const runtimeMs = last.runtimeMs === undefined ? undefined : Math.max(0, last.runtimeMs - sinceMs)
   return {
     unit: row.unit,
@@ -110,17 +110,17 @@ function leftOf(
   }
 }
 
-export type Hurry = { readonly because: 'low-battery' | 'forced-shutdown'; readonly sentence: string }
+export type Urgency = { readonly because: 'low-battery' | 'forced-shutdown'; readonly sentence: string }
 
 /** Returns why a host must shut down now regardless of its stage: a low battery or a forced shutdown. */
-export function hurryOf(
+export function urgencyOf(
   state: State,
   policy: UpsPolicy,
   outage: PowerOutage,
-  fed: FedHost,
+  fed: UpsHostPolicy,
   now: At,
-): Hurry | undefined {
-  if (isOrderedDown(state, fed)) {
+): Urgency | undefined {
+  if (isUnderForcedShutdown(state, fed)) {
     const unit = fed.units.find((name) => state.upsUnits[name]?.fsd === 'ordered') ?? ''
     return {
       because: 'forced-shutdown',
@@ -135,7 +135,7 @@ export function hurryOf(
  * Reports whether a forced shutdown applies to a host. It applies even on mains, because the NUT primary will cut the
  * UPS. For a host with redundant UPSes, all of them must be in forced shutdown, off or unreachable.
  */
-export function isOrderedDown(state: State, { units, onBatteryWhen }: FedHost): boolean {
+export function isUnderForcedShutdown(state: State, { units, onBatteryWhen }: UpsHostPolicy): boolean {
   const isOrdered = (unit: string): boolean => state.upsUnits[unit]?.fsd === 'ordered'
   const isGone = (unit: string): boolean =>
     state.upsNow[unit]?.told.some((trouble) => trouble === 'silent' || trouble === 'off') === true
@@ -143,6 +143,12 @@ export function isOrderedDown(state: State, { units, onBatteryWhen }: FedHost): 
 }
 
 /** Reports whether the plan may shut a host down, because it is on battery or under a forced shutdown. */
-export function isToGo(state: State, policy: UpsPolicy, outage: PowerOutage, fed: FedHost, now: At): boolean {
-  return isOrderedDown(state, fed) || batteryOf(state, policy, outage, fed, now) !== undefined
+export function mayShutDown(
+  state: State,
+  policy: UpsPolicy,
+  outage: PowerOutage,
+  fed: UpsHostPolicy,
+  now: At,
+): boolean {
+  return isUnderForcedShutdown(state, fed) || batteryOf(state, policy, outage, fed, now) !== undefined
 }

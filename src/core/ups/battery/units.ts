@@ -1,34 +1,34 @@
 import type { EventCode } from '../../codes.ts'
-import { spell } from '../../phrase.ts'
-import { restsAfterSilence, saysOff, unitOf, wordsOf } from '../../queries/supply.ts'
+import { durationText } from '../../phrase.ts'
+import { reportsOutputOff, statusReadingOf, unitOf, whyUpsNoLongerBlocks } from '../../queries/supply.ts'
 import type { Draft } from '../../state/draft.ts'
 import type { Supply, UnitNow, UnitRow } from '../../state/features/ups.ts'
 import type { UpsReading } from '../../state/features/ups-site.ts'
 import type { UnitPolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs } from '../../time.ts'
-import { type Meaning, meaningOf } from './meaning.ts'
+import { type InterpretedReading, interpretReading } from './meaning.ts'
 
 /** The maximum age of the stored UPS state. It is short on battery, because a restart continues from it. */
-const KEPT_ON_BATTERY_MS = 15_000
-const KEPT_ON_MAINS_MS = 10 * 60_000
+const PERSIST_ON_BATTERY_MS = 15_000
+const PERSIST_ON_MAINS_MS = 10 * 60_000
 
 /** Records UPS readings. Readings of a UPS that is not configured are dropped. */
-export function takeReadings(draft: Draft, readings: readonly UpsReading[]): void {
+export function recordUpsReadings(draft: Draft, readings: readonly UpsReading[]): void {
   const { ups } = draft.state.policy
   if (ups === undefined) return
   for (const reading of readings) {
     if (unitOf(ups, reading.ups) === undefined) continue
     const before = draft.state.upsNow[reading.ups]
     const row = draft.state.upsUnits[reading.ups]
-    const meaning = reading.hearing === 'heard' ? meaningOf(reading, row, before) : undefined
-    if (meaning !== undefined) takeWords(draft, meaning, row)
+    const meaning = reading.hearing === 'heard' ? interpretReading(reading, row, before) : undefined
+    if (meaning !== undefined) recordStatus(draft, meaning, row)
     draft.put('upsNow', reading.ups, unitNow(reading, meaning, before))
   }
 }
 
-function unitNow(raw: UpsReading, meaning: Meaning | undefined, before: UnitNow | undefined): UnitNow {
+function unitNow(raw: UpsReading, meaning: InterpretedReading | undefined, before: UnitNow | undefined): UnitNow {
   const isHeard = meaning?.supply !== undefined
-  const reading = meaning === undefined || isHeard ? (meaning?.reading ?? raw) : unclear(meaning.reading)
+  const reading = meaning === undefined || isHeard ? (meaning?.reading ?? raw) : markUnclear(meaning.reading)
   const heard = isHeard ? reading : before?.heard
   return {
     unit: raw.ups,
@@ -40,15 +40,15 @@ function unitNow(raw: UpsReading, meaning: Meaning | undefined, before: UnitNow 
   }
 }
 
-function unclear(reading: UpsReading): UpsReading {
+function markUnclear(reading: UpsReading): UpsReading {
   const sentence = `Its status is ${reading.status.join(' ')}, which does not show whether mains is present.`
   return { ...reading, hearing: 'unclear', sentence }
 }
 
 /** Stores the status of a UPS. If it does not show the power source, the last known source is kept. */
-function takeWords(draft: Draft, { reading, supply, tells }: Meaning, before: UnitRow | undefined): void {
+function recordStatus(draft: Draft, { reading, supply, tells }: InterpretedReading, before: UnitRow | undefined): void {
   const isLow = reading.status.includes('LB')
-  const fsd = fsdBy(draft, reading, before, supply)
+  const fsd = classifyFsd(draft, reading, before, supply)
   if (supply === undefined && before === undefined && fsd === 'none') return
   const isSame = before !== undefined && (supply === undefined || before.supply === supply)
   const row: UnitRow = {
@@ -63,7 +63,7 @@ function takeWords(draft: Draft, { reading, supply, tells }: Meaning, before: Un
     ...(tells.length === 0 ? {} : { tells }),
   }
   report(draft, row, before, reading)
-  if (before === undefined || isWorthKeeping(row, before)) draft.put('upsUnits', row.unit, row)
+  if (before === undefined || needsPersisting(row, before)) draft.put('upsUnits', row.unit, row)
 }
 
 /**
@@ -84,10 +84,10 @@ function numbersOf(from: Pick<UnitRow, 'chargePercent' | 'runtimeMs'> | undefine
   }
 }
 
-function isWorthKeeping(row: UnitRow, before: UnitRow): boolean {
+function needsPersisting(row: UnitRow, before: UnitRow): boolean {
   if (row.supply !== before.supply || row.low !== before.low || row.fsd !== before.fsd) return true
   if (row.tells?.length !== before.tells?.length || row.restoredAt !== before.restoredAt) return true
-  const keptMs = row.supply === 'battery' ? KEPT_ON_BATTERY_MS : KEPT_ON_MAINS_MS
+  const keptMs = row.supply === 'battery' ? PERSIST_ON_BATTERY_MS : PERSIST_ON_MAINS_MS
   return elapsedMs(before.heardAt, row.heardAt) >= keptMs
 }
 
@@ -95,7 +95,7 @@ function isWorthKeeping(row: UnitRow, before: UnitRow): boolean {
  * Classifies the FSD flag. It stays set after power returns, so obeying it at start-up would cause repeated shutdowns.
  * It is obeyed only if it appeared during one connection, or while the UPS was continuously on battery.
  */
-function fsdBy(
+function classifyFsd(
   draft: Draft,
   reading: UpsReading,
   before: UnitRow | undefined,
@@ -112,14 +112,15 @@ function fsdBy(
 function report(draft: Draft, row: UnitRow, before: UnitRow | undefined, { status }: UpsReading): void {
   const { unit } = row
   if (row.supply === 'battery' && before?.supply !== 'battery') {
-    draft.report('ups-on-battery', `UPS ${unit} is on battery${leftOf(row)}.`)
+    draft.report('ups-on-battery', `UPS ${unit} is on battery${describeRemaining(row)}.`)
   }
   if (row.supply === 'mains' && status.includes('OL') && before !== undefined && before.supply !== 'mains') {
-    const lasted = before.supply === 'battery' ? ` after ${spell(elapsedMs(before.since, row.heardAt))} on battery` : ''
+    const lasted =
+      before.supply === 'battery' ? ` after ${durationText(elapsedMs(before.since, row.heardAt))} on battery` : ''
     draft.report('ups-on-mains', `UPS ${unit} is on mains again${lasted}.`)
   }
   if (row.low && before?.low !== true) {
-    draft.report('ups-low-battery', `The battery of UPS ${unit} is low${leftOf(row)}.`)
+    draft.report('ups-low-battery', `The battery of UPS ${unit} is low${describeRemaining(row)}.`)
   }
   if (row.fsd === before?.fsd || row.fsd === 'none') return
   if (row.fsd === 'ordered') {
@@ -132,10 +133,10 @@ function report(draft: Draft, row: UnitRow, before: UnitRow | undefined, { statu
   }
 }
 
-function leftOf({ chargePercent, runtimeMs }: UnitRow): string {
+function describeRemaining({ chargePercent, runtimeMs }: UnitRow): string {
   const parts = [
     ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} % charge`]),
-    ...(runtimeMs === undefined ? [] : [`${spell(runtimeMs)} of runtime left`]),
+    ...(runtimeMs === undefined ? [] : [`${durationText(runtimeMs)} of runtime left`]),
   ]
   return parts.length === 0 ? '' : `: ${parts.join(', ')}`
 }
@@ -144,14 +145,14 @@ type Trouble = UnitNow['told'][number]
 
 export type UnitTrouble = Exclude<Trouble, 'silent' | 'not-awaited'>
 
-type Sign = {
+type TroubleDefinition = {
   readonly code: EventCode
   readonly holds: (words: UpsReading) => boolean
   readonly say: (words: UpsReading) => string
 }
 
 /** The problems that a UPS can report about itself. Each has its own alert. */
-export const UNIT_TROUBLES: Readonly<Record<UnitTrouble, Sign>> = {
+export const UNIT_TROUBLES: Readonly<Record<UnitTrouble, TroubleDefinition>> = {
   'replace-battery': {
     code: 'ups-replace-battery',
     holds: ({ status }) => status.includes('RB'),
@@ -176,17 +177,17 @@ export const UNIT_TROUBLES: Readonly<Record<UnitTrouble, Sign>> = {
   alarm: {
     code: 'ups-alarm',
     holds: ({ status, alarm }) => status.includes('ALARM') || alarm !== undefined,
-    say: ({ alarm }) => (alarm === undefined ? 'reports an alarm' : `has an alarm: ${said(alarm)}`),
+    say: ({ alarm }) => (alarm === undefined ? 'reports an alarm' : `has an alarm: ${trimPunctuation(alarm)}`),
   },
   'test-failed': {
     code: 'ups-test-failed',
     holds: ({ testFailed }) => testFailed !== undefined,
-    say: ({ testFailed = '' }) => `failed its last self-test: ${said(testFailed)}`,
+    say: ({ testFailed = '' }) => `failed its last self-test: ${trimPunctuation(testFailed)}`,
   },
 }
 
 /** Removes trailing punctuation from a driver's text, so that it can be embedded in a message. */
-function said(words: string): string {
+function trimPunctuation(words: string): string {
   return words.replace(/[.!\s]+$/, '')
 }
 
@@ -205,7 +206,7 @@ export function watchUnits(draft: Draft, policy: UpsPolicy): void {
 function watchReplies(draft: Draft, unit: UnitPolicy, now: UnitNow): Trouble[] {
   const { silentSince, told: reported, reading } = now
   // A UPS that reports `OFF` has its own event.
-  if (silentSince === undefined || saysOff(now)) {
+  if (silentSince === undefined || reportsOutputOff(now)) {
     if (reported.includes('silent')) draft.report('ups-heard', `UPS ${unit.name} is responding again.`)
     return []
   }
@@ -218,9 +219,12 @@ function watchReplies(draft: Draft, unit: UnitPolicy, now: UnitNow): Trouble[] {
     const row = draft.state.upsUnits[unit.name]
     const counts = row?.supply === 'battery' ? ' It was last seen on battery and is assumed to still be.' : ''
     const why = reading.sentence ?? `Last result: ${reading.hearing}.`
-    draft.report('ups-silent', `UPS ${unit.name} has given no usable status for ${spell(unit.deadMs)}. ${why}${counts}`)
+    draft.report(
+      'ups-silent',
+      `UPS ${unit.name} has given no usable status for ${durationText(unit.deadMs)}. ${why}${counts}`,
+    )
   }
-  const rests = restsAfterSilence(draft.state, unit, draft.now)
+  const rests = whyUpsNoLongerBlocks(draft.state, unit, draft.now)
   if (rests === undefined) return ['silent']
   if (!reported.includes('not-awaited')) {
     const why = `its battery must be empty by now, and ${rests}`
@@ -230,7 +234,7 @@ function watchReplies(draft: Draft, unit: UnitPolicy, now: UnitNow): Trouble[] {
 }
 
 function troubles(draft: Draft, now: UnitNow): Trouble[] {
-  const words = wordsOf(now) ?? now.heard
+  const words = statusReadingOf(now) ?? now.heard
   if (words === undefined) return []
   const holding = (Object.keys(UNIT_TROUBLES) as UnitTrouble[]).filter((trouble) => UNIT_TROUBLES[trouble].holds(words))
   for (const trouble of holding) {

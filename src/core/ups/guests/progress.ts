@@ -1,9 +1,9 @@
-import { clause } from '../../phrase.ts'
+import { asClause } from '../../phrase.ts'
 import { derived } from '../../state/derived.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
 import type { PowerSite, SiteGuest } from '../../state/features/ups-site.ts'
 import type { State } from '../../state/types.ts'
-import type { OutageEdit } from '../outage-edit.ts'
+import type { OutageEditor } from '../outage-edit.ts'
 
 /** Returns a guest's key in the record of a power failure, such as `main/qemu/100`. */
 export function guestKey({ cluster, guest }: Pick<GuestProgress, 'cluster' | 'guest'>): string {
@@ -19,7 +19,7 @@ export function withLastRunning(site: PowerSite, { powerSites }: State): PowerSi
 
 type RunningGuest = { readonly cluster: string; readonly guest: SiteGuest }
 
-export function runningOn(state: State, host: string): readonly RunningGuest[] {
+export function runningGuestsOfHost(state: State, host: string): readonly RunningGuest[] {
   return runningIn(state.powerSites).get(host) ?? []
 }
 
@@ -44,7 +44,9 @@ const runningIn = derived((sites: State['powerSites']): ReadonlyMap<string, read
  * Groups guests in shutdown order. As in Proxmox, guests without an order go first, then the highest order. They start
  * in reverse order.
  */
-export function guestOrders<G extends { readonly order?: number }>(guests: readonly G[]): readonly (readonly G[])[] {
+export function groupByShutdownOrder<G extends { readonly order?: number }>(
+  guests: readonly G[],
+): readonly (readonly G[])[] {
   const groups = new Map<number, G[]>()
   for (const guest of guests) {
     const order = guest.order ?? Number.POSITIVE_INFINITY
@@ -59,7 +61,7 @@ export function guestOrders<G extends { readonly order?: number }>(guests: reado
  * Reports, once, that a guest cannot be shut down or started now, because it is locked or its task failed. It is
  * retried without blocking the others, so that no battery is spent on a backup and healthy guests do not stay down.
  */
-export function noteHeldUp(edit: OutageEdit, key: string, why: string): void {
+export function recordGuestBlocked(edit: OutageEditor, key: string, why: string): void {
   const guest = edit.outage.guests[key]
   if (guest === undefined) return
   const isStop = guest.step === 'to-stop' || guest.step === 'stopping'
@@ -69,7 +71,7 @@ export function noteHeldUp(edit: OutageEdit, key: string, why: string): void {
   const what = `${guest.name} (${guest.guest}) on ${guest.node} cannot be ${isStop ? 'shut down' : 'started'} now`
   edit.report(
     'power-guest-held-up',
-    `${what}: ${clause(why)}. The watchdog retries, and continues with the other guests.`,
+    `${what}: ${asClause(why)}. The watchdog retries, and continues with the other guests.`,
   )
 }
 

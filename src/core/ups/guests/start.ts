@@ -1,23 +1,23 @@
 import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
-import { clause, spell } from '../../phrase.ts'
+import { asClause, durationText } from '../../phrase.ts'
 import { memoized } from '../../state/derived.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
 import type { SiteGuest } from '../../state/features/ups-site.ts'
 import { elapsedMs, later } from '../../time.ts'
-import type { OutageEdit } from '../outage-edit.ts'
-import { guestKey, guestOrders, lockSentence, noteHeldUp } from './progress.ts'
+import type { OutageEditor } from '../outage-edit.ts'
+import { groupByShutdownOrder, guestKey, lockSentence, recordGuestBlocked } from './progress.ts'
 
 const START_LIMIT_MS = 2 * 60_000
 /** The time that Proxmox (at boot) or HA (once armed) gets to start a guest before the watchdog does. */
-const BY_ITSELF_MS = 3 * 60_000
-const PATIENCE_MS = 30 * 60_000
+const AUTOSTART_WAIT_MS = 3 * 60_000
+const GUEST_START_DEADLINE_MS = 30 * 60_000
 
 /**
  * Starts the guests that ran before the power failure, in order. Returns true once each is running or has been given
  * up.
  */
-export function startGuests(edit: OutageEdit): boolean {
-  const groups = [...guestOrders(Object.values(edit.outage.guests))].reverse()
+export function startGuests(edit: OutageEditor): boolean {
+  const groups = [...groupByShutdownOrder(Object.values(edit.outage.guests))].reverse()
   let isClear = true
   let areAllDone = true
   for (const group of groups) {
@@ -35,14 +35,14 @@ export function startGuests(edit: OutageEdit): boolean {
 }
 
 /** Reports whether the `up=` delay of every guest in the group has passed. */
-function hasSettled(edit: OutageEdit, group: readonly GuestProgress[]): boolean {
+function hasSettled(edit: OutageEditor, group: readonly GuestProgress[]): boolean {
   return group.every((guest) => {
     const { startedAt, upMs } = edit.outage.guests[guestKey(guest)] ?? guest
     return upMs === 0 || startedAt === undefined || edit.draft.hasReached(later(startedAt, upMs))
   })
 }
 
-function stepGuest(edit: OutageEdit, key: string, isItsTurn: boolean): void {
+function stepGuest(edit: OutageEditor, key: string, isItsTurn: boolean): void {
   const guest = edit.outage.guests[key]
   if (guest === undefined || guest.step === 'running' || guest.step === 'given-up') return
   // A stop command that is still in flight may yet take effect.
@@ -55,13 +55,14 @@ function stepGuest(edit: OutageEdit, key: string, isItsTurn: boolean): void {
   if (isFresh && seen?.running === true) return edit.setGuest(key, { ...guest, step: 'running', startedAt: edit.now })
   if (since === undefined) return
   const waitedMs = elapsedMs(since, edit.now)
-  if (waitedMs >= PATIENCE_MS) return giveUp(edit, key, guest)
-  edit.draft.wakeIn(PATIENCE_MS - waitedMs)
+  if (waitedMs >= GUEST_START_DEADLINE_MS) return giveUp(edit, key, guest)
+  edit.draft.wakeIn(GUEST_START_DEADLINE_MS - waitedMs)
   if (!isFresh || seen === undefined || !isItsTurn) return
   const locked = startLock(guest, seen)
-  if (locked !== undefined) return noteHeldUp(edit, key, locked)
-  if (startsByItself(edit, guest) && waitedMs < BY_ITSELF_MS) return edit.draft.wakeIn(BY_ITSELF_MS - waitedMs)
-  ask(edit, key, guest, seen)
+  if (locked !== undefined) return recordGuestBlocked(edit, key, locked)
+  if (startsByItself(edit, guest) && waitedMs < AUTOSTART_WAIT_MS)
+    return edit.draft.wakeIn(AUTOSTART_WAIT_MS - waitedMs)
+  requestGuestStart(edit, key, guest, seen)
 }
 
 /**
@@ -78,18 +79,18 @@ function startLock({ ha, guest }: GuestProgress, seen: SiteGuest): string | unde
 const guestsIn = memoized((guests: readonly SiteGuest[]) => new Map(guests.map((guest) => [guest.guest, guest])))
 
 /** Returns the time since which the guest could run again, because its node is up. */
-function upSince(edit: OutageEdit, { host }: GuestProgress): GuestProgress['startedAt'] {
+function upSince(edit: OutageEditor, { host }: GuestProgress): GuestProgress['startedAt'] {
   const part = host === undefined ? undefined : edit.outage.hosts[host]
   if (part?.step === 'on') return part.onAt ?? part.since
   return part?.step === 'running' ? edit.outage.returningAt : undefined
 }
 
-function startsByItself(edit: OutageEdit, guest: GuestProgress): boolean {
+function startsByItself(edit: OutageEditor, guest: GuestProgress): boolean {
   const isDown = guest.host !== undefined && edit.outage.hosts[guest.host]?.step === 'on'
   return guest.ha || (guest.onboot && isDown)
 }
 
-function ask(edit: OutageEdit, key: string, guest: GuestProgress, seen: SiteGuest): void {
+function requestGuestStart(edit: OutageEditor, key: string, guest: GuestProgress, seen: SiteGuest): void {
   if (!mayRetry(edit.draft, guest.ask)) return
   // An accepted start is not repeated for a while, even if the guest is not seen running yet.
   const before = guest.step === 'starting' ? guest.ask : NO_ATTEMPT
@@ -97,13 +98,13 @@ function ask(edit: OutageEdit, key: string, guest: GuestProgress, seen: SiteGues
   edit.setGuest(key, { ...guest, step: 'starting', ask: sendPlanAction(edit.draft, before, work, START_LIMIT_MS) })
 }
 
-function giveUp(edit: OutageEdit, key: string, guest: GuestProgress): void {
+function giveUp(edit: OutageEditor, key: string, guest: GuestProgress): void {
   edit.setGuest(key, { ...guest, step: 'given-up' })
   const seen = guestsIn(edit.site(guest.cluster)?.guests ?? []).get(guest.guest)
   const error = (seen && startLock(guest, seen)) ?? guest.ask.lastError
-  const why = error === undefined ? '' : `: ${clause(error)}`
+  const why = error === undefined ? '' : `: ${asClause(error)}`
   edit.report(
     'power-guest-not-back',
-    `${guest.name} (${guest.guest}) ran before the power failure but is still not running ${spell(PATIENCE_MS)} after its node came back${why}.`,
+    `${guest.name} (${guest.guest}) ran before the power failure but is still not running ${durationText(GUEST_START_DEADLINE_MS)} after its node came back${why}.`,
   )
 }

@@ -1,12 +1,12 @@
 import { mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
-import { clause, spell } from '../../phrase.ts'
+import { asClause, durationText } from '../../phrase.ts'
 import type { GuestProgress, HostProgress } from '../../state/features/ups.ts'
 import type { SiteGuest } from '../../state/features/ups-site.ts'
 import { elapsedMs, later } from '../../time.ts'
-import { batteryOf, hurryOf } from '../battery/runtime.ts'
-import type { OutageEdit } from '../outage-edit.ts'
-import { learn, learnedGuest, learnedMs, learnedNode } from '../timing/learned.ts'
-import { guestKey, guestOrders, lockSentence, noteHeldUp, runningOn } from './progress.ts'
+import { batteryOf, urgencyOf } from '../battery/runtime.ts'
+import type { OutageEditor } from '../outage-edit.ts'
+import { guestDurationKey, measuredMs, nodeDurationKey, recordDuration } from '../timing/learned.ts'
+import { groupByShutdownOrder, guestKey, lockSentence, recordGuestBlocked, runningGuestsOfHost } from './progress.ts'
 
 /** The time allowed for a forced stop, after the guest's own shutdown timeout. */
 const HARD_STOP_MS = 30_000
@@ -16,11 +16,11 @@ const MIN_DOWN_MS = 20_000
  * Records the running guests of all staged hosts before the first node of a cluster shuts down. The cluster may be
  * unable to report them later, and they have to be restarted.
  */
-export function rememberGuests(edit: OutageEdit, name: string): void {
+export function rememberGuests(edit: OutageEditor, name: string): void {
   for (const host of edit.hosts()) {
     if (host.cluster !== name || host.stage < 0) continue
     const ran = (edit.site(name)?.lastRunning ?? []).filter(({ node }) => node === host.node)
-    const known = [...runningOn(edit.state, host.host), ...ran.map((guest) => ({ cluster: name, guest }))]
+    const known = [...runningGuestsOfHost(edit.state, host.host), ...ran.map((guest) => ({ cluster: name, guest }))]
     for (const { cluster, guest } of known) {
       const key = guestKey({ cluster, guest: guest.guest })
       if (edit.outage.guests[key] !== undefined) continue
@@ -32,10 +32,10 @@ export function rememberGuests(edit: OutageEdit, name: string): void {
 /**
  * Records the running guests of a host that is about to shut down, so that they can be stopped now and restarted later.
  */
-export function collectGuests(edit: OutageEdit, host: HostProgress): void {
+export function collectGuests(edit: OutageEditor, host: HostProgress): void {
   leaveUnknown(edit, host)
   const isRefused = edit.cluster(host.cluster).ha === 'refused'
-  for (const { cluster, guest } of runningOn(edit.state, host.host)) {
+  for (const { cluster, guest } of runningGuestsOfHost(edit.state, host.host)) {
     const key = guestKey({ cluster, guest: guest.guest })
     const before = edit.outage.guests[key]
     if (before !== undefined && before.step !== 'running' && before.step !== 'given-up') continue
@@ -46,7 +46,7 @@ export function collectGuests(edit: OutageEdit, host: HostProgress): void {
 }
 
 /** Leaves guests with an unknown state, as on a node without quorum, to the node's own shutdown. */
-function leaveUnknown(edit: OutageEdit, host: HostProgress): void {
+function leaveUnknown(edit: OutageEditor, host: HostProgress): void {
   const site = edit.site(host.cluster)
   for (const guest of edit.guestsOn(host.host)) {
     if (guest.step !== 'running' || guest.shed) continue
@@ -56,11 +56,11 @@ function leaveUnknown(edit: OutageEdit, host: HostProgress): void {
 }
 
 /** Marks guests with one of the tags for shutdown on every host that is on battery, to save power. */
-export function shedGuests(edit: OutageEdit, tags: readonly string[]): void {
+export function shedGuests(edit: OutageEditor, tags: readonly string[]): void {
   const { state, policy, outage, now } = edit
   for (const host of edit.hosts()) {
     if (host.step !== 'running' || batteryOf(state, policy, outage, host.fed, now) === undefined) continue
-    for (const { cluster, guest } of runningOn(state, host.host)) {
+    for (const { cluster, guest } of runningGuestsOfHost(state, host.host)) {
       const key = guestKey({ cluster, guest: guest.guest })
       // HA guests are skipped, because an armed HA would restart them at once.
       const step = edit.outage.guests[key]?.step ?? 'running'
@@ -70,7 +70,7 @@ export function shedGuests(edit: OutageEdit, tags: readonly string[]): void {
   }
 }
 
-function freshGuest(edit: OutageEdit, cluster: string, guest: SiteGuest, host: string | undefined): GuestProgress {
+function freshGuest(edit: OutageEditor, cluster: string, guest: SiteGuest, host: string | undefined): GuestProgress {
   return {
     cluster,
     guest: guest.guest,
@@ -89,9 +89,9 @@ function freshGuest(edit: OutageEdit, cluster: string, guest: SiteGuest, host: s
 }
 
 /** Shuts down the guests of a host. Returns true once none is left to wait for. */
-export function stopGuests(edit: OutageEdit, host: HostProgress): boolean {
+export function stopGuests(edit: OutageEditor, host: HostProgress): boolean {
   if (elapsedMs(host.since, edit.now) >= guestDeadlineMs(edit, host)) {
-    for (const guest of edit.guestsOn(host.host)) leave(edit, guest)
+    for (const guest of edit.guestsOn(host.host)) leaveGuestToNode(edit, guest)
     return true
   }
   edit.draft.wakeIn(guestDeadlineMs(edit, host) - elapsedMs(host.since, edit.now))
@@ -99,34 +99,34 @@ export function stopGuests(edit: OutageEdit, host: HostProgress): boolean {
 }
 
 /** Shuts guests down group by group, each after the previous one has stopped. Returns true once all are down. */
-export function stopGroups(edit: OutageEdit, guests: readonly GuestProgress[]): boolean {
+export function stopGroups(edit: OutageEditor, guests: readonly GuestProgress[]): boolean {
   const now = (guest: GuestProgress) => edit.outage.guests[guestKey(guest)]
-  for (const group of guestOrders(guests)) {
+  for (const group of groupByShutdownOrder(guests)) {
     for (const guest of group) stopOne(edit, guest)
-    if (group.some((guest) => isGoing(now(guest)) && now(guest)?.heldUp !== 'stop')) return false
+    if (group.some((guest) => isBeingStopped(now(guest)) && now(guest)?.heldUp !== 'stop')) return false
   }
-  return !guests.some((guest) => isGoing(now(guest)))
+  return !guests.some((guest) => isBeingStopped(now(guest)))
 }
 
-function isGoing(guest: GuestProgress | undefined): boolean {
+function isBeingStopped(guest: GuestProgress | undefined): boolean {
   return guest?.step === 'to-stop' || guest?.step === 'stopping'
 }
 
-function stopOne(edit: OutageEdit, guest: GuestProgress): void {
-  if (!isGoing(guest)) return
-  const seen = seenNow(edit, guest)
+function stopOne(edit: OutageEditor, guest: GuestProgress): void {
+  if (!isBeingStopped(guest)) return
+  const seen = trustedGuestState(edit, guest)
   if (seen !== undefined && seen.node !== guest.node) return followMove(edit, guest, seen)
   if (hasStopped(edit, guest)) return noteStopped(edit, guest)
   const { stopAskedAt, ask } = guest
   if (stopAskedAt !== undefined) {
     const leftMs = guest.downMs + HARD_STOP_MS - elapsedMs(stopAskedAt, edit.now)
-    if (leftMs <= 0) return leave(edit, guest)
+    if (leftMs <= 0) return leaveGuestToNode(edit, guest)
     edit.draft.wakeIn(leftMs)
   }
   const locked = seen === undefined ? undefined : lockSentence(seen)
   if (locked !== undefined && ask.errand === undefined) {
     edit.setGuest(guestKey(guest), { ...guest, stopAskedAt: stopAskedAt ?? edit.now })
-    return noteHeldUp(edit, guestKey(guest), locked)
+    return recordGuestBlocked(edit, guestKey(guest), locked)
   }
   const force = isTimeToForce(edit, guest)
   if (!force && !mayRetry(edit.draft, ask)) return
@@ -151,19 +151,19 @@ function stopOne(edit: OutageEdit, guest: GuestProgress): void {
  * Reports whether to force-stop a guest whose shutdown keeps being refused. This happens once, when its timeout
  * expires.
  */
-function isTimeToForce(edit: OutageEdit, { heldUp, stopAskedAt, downMs, ask }: GuestProgress): boolean {
+function isTimeToForce(edit: OutageEditor, { heldUp, stopAskedAt, downMs, ask }: GuestProgress): boolean {
   if (heldUp !== 'stop' || stopAskedAt === undefined || ask.errand !== undefined) return false
   const endsAt = later(stopAskedAt, downMs)
   return edit.draft.hasReached(endsAt) && (ask.askedAt === undefined || elapsedMs(ask.askedAt, endsAt) > 0)
 }
 
-function seenNow(edit: OutageEdit, { cluster, guest }: GuestProgress): SiteGuest | undefined {
+function trustedGuestState(edit: OutageEditor, { cluster, guest }: GuestProgress): SiteGuest | undefined {
   const site = edit.site(cluster)
   return site?.trusted === true ? site.guests.find((each) => each.guest === guest) : undefined
 }
 
 /** Tracks a guest that migrated during the shutdown. It now follows the stage of its new node. */
-function followMove(edit: OutageEdit, guest: GuestProgress, { node }: SiteGuest): void {
+function followMove(edit: OutageEditor, guest: GuestProgress, { node }: SiteGuest): void {
   const host = edit.site(guest.cluster)?.nodes.find((each) => each.node === node)?.host
   const step = guest.shed ? 'to-stop' : 'running'
   const fresh = { ask: NO_ATTEMPT, stopAskedAt: undefined, heldUp: undefined }
@@ -171,7 +171,7 @@ function followMove(edit: OutageEdit, guest: GuestProgress, { node }: SiteGuest)
 }
 
 /** Reports whether the guest was seen stopped after the request, which also covers a lost response. */
-function hasStopped(edit: OutageEdit, { cluster, guest, ask, stopAskedAt }: GuestProgress): boolean {
+function hasStopped(edit: OutageEditor, { cluster, guest, ask, stopAskedAt }: GuestProgress): boolean {
   const site = edit.site(cluster)
   const from = ask.askedAt ?? stopAskedAt
   if (site === undefined || from === undefined) return false
@@ -179,12 +179,12 @@ function hasStopped(edit: OutageEdit, { cluster, guest, ask, stopAskedAt }: Gues
   return isSince && site.guests.find((each) => each.guest === guest)?.running === false
 }
 
-export function noteStopped(edit: OutageEdit, guest: GuestProgress): void {
+export function noteStopped(edit: OutageEditor, guest: GuestProgress): void {
   edit.setGuest(guestKey(guest), { ...guest, ask: NO_ATTEMPT, step: 'stopped', stoppedAt: edit.now })
   const { stopAskedAt, ask } = guest
   // Only a shutdown that succeeded at the first attempt is a valid measurement.
   if (stopAskedAt !== undefined && ask.attempts === 1) {
-    learn(edit.draft, learnedGuest(guest.cluster, guest.guest), elapsedMs(stopAskedAt, edit.now))
+    recordDuration(edit.draft, guestDurationKey(guest.cluster, guest.guest), elapsedMs(stopAskedAt, edit.now))
   }
   edit.report('power-guest-stopped', `${guest.name} (${guest.guest}) on ${guest.node} is shut down.`)
 }
@@ -193,41 +193,44 @@ export function noteStopped(edit: OutageEdit, guest: GuestProgress): void {
  * Returns a guest's shutdown timeout. In an urgent shutdown, it is limited to the runtime that the node's own shutdown
  * leaves over.
  */
-function timeoutOf(edit: OutageEdit, { downMs, host }: GuestProgress): number {
+function timeoutOf(edit: OutageEditor, { downMs, host }: GuestProgress): number {
   const part = host === undefined ? undefined : edit.outage.hosts[host]
-  if (part === undefined || !isInHurry(edit, part)) return downMs
-  return Math.min(downMs, Math.max(MIN_DOWN_MS, spareMs(edit, part) - HARD_STOP_MS))
+  if (part === undefined || !isUrgent(edit, part)) return downMs
+  return Math.min(downMs, Math.max(MIN_DOWN_MS, runtimeForGuestsMs(edit, part) - HARD_STOP_MS))
 }
 
-function guestDeadlineMs(edit: OutageEdit, host: HostProgress): number {
+function guestDeadlineMs(edit: OutageEditor, host: HostProgress): number {
   const { guestDeadlineMs } = edit.policy
-  if (!isInHurry(edit, host)) return guestDeadlineMs
+  if (!isUrgent(edit, host)) return guestDeadlineMs
   const passedMs = elapsedMs(host.since, edit.now)
-  return Math.min(guestDeadlineMs, Math.max(MIN_DOWN_MS + HARD_STOP_MS, passedMs + spareMs(edit, host)))
+  return Math.min(guestDeadlineMs, Math.max(MIN_DOWN_MS + HARD_STOP_MS, passedMs + runtimeForGuestsMs(edit, host)))
 }
 
-function isInHurry({ state, policy, outage, now }: OutageEdit, { fed }: HostProgress): boolean {
-  return hurryOf(state, policy, outage, fed, now) !== undefined
+function isUrgent({ state, policy, outage, now }: OutageEditor, { fed }: HostProgress): boolean {
+  return urgencyOf(state, policy, outage, fed, now) !== undefined
 }
 
 /** Returns the battery runtime available for guests, which is unlimited if the UPS reports none. */
-function spareMs(edit: OutageEdit, host: HostProgress): number {
+function runtimeForGuestsMs(edit: OutageEditor, host: HostProgress): number {
   const { state, policy, outage, now } = edit
   const runtimeMs = batteryOf(state, policy, outage, host.fed, now)?.runtimeMs
   if (runtimeMs === undefined) return Number.MAX_SAFE_INTEGER
-  return Math.max(0, runtimeMs - (learnedMs(state, learnedNode(host.host)) ?? policy.nodeDownMs))
+  return Math.max(0, runtimeMs - (measuredMs(state, nodeDurationKey(host.host)) ?? policy.nodeDownMs))
 }
 
-function leave(edit: OutageEdit, guest: GuestProgress): void {
-  if (!isGoing(guest)) return
+function leaveGuestToNode(edit: OutageEditor, guest: GuestProgress): void {
+  if (!isBeingStopped(guest)) return
   edit.setGuest(guestKey(guest), { ...guest, step: 'left' })
   const who = `${guest.name} (${guest.guest}) on ${guest.node}`
   if (guest.stopAskedAt === undefined) {
     const sentence = `${who} will stop with its node: the guests before it used up the time for shutdowns.`
     return edit.report('power-guest-left', sentence)
   }
-  const seen = seenNow(edit, guest)
+  const seen = trustedGuestState(edit, guest)
   const error = (seen === undefined ? undefined : lockSentence(seen)) ?? guest.ask.lastError
-  const why = error === undefined ? '' : `: ${clause(error)}`
-  edit.report('power-guest-left', `${who} did not stop within ${spell(elapsedMs(guest.stopAskedAt, edit.now))}${why}.`)
+  const why = error === undefined ? '' : `: ${asClause(error)}`
+  edit.report(
+    'power-guest-left',
+    `${who} did not stop within ${durationText(elapsedMs(guest.stopAskedAt, edit.now))}${why}.`,
+  )
 }

@@ -1,8 +1,8 @@
 import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
-import { letGo, ownersOf } from '../../actions/shared-settings.ts'
+import { decideRelease, ownersOf } from '../../actions/shared-settings.ts'
 import type { CephFlag } from '../../state/features/cluster-actions.ts'
 import type { ClusterProgress } from '../../state/features/ups.ts'
-import type { OutageEdit } from '../outage-edit.ts'
+import type { OutageEditor } from '../outage-edit.ts'
 
 const LIMIT_MS = 30_000
 const TRIES = 3
@@ -21,7 +21,7 @@ const FLAG: CephFlag = 'noout'
 export const OLD_CEPH_FLAGS = ['pause', 'nodown', 'nobackfill', 'norebalance', 'norecover', 'noout'] as const
 
 /** Sets the flag before the first Ceph node shuts down. A failure never prevents the shutdown. */
-export function setCephFlag(edit: OutageEdit, name: string): 'wait' | 'go' {
+export function setCephFlag(edit: OutageEditor, name: string): 'wait' | 'go' {
   const cluster = edit.cluster(name)
   const { ceph, cephAsk } = cluster
   const site = edit.site(name)
@@ -48,7 +48,7 @@ function oldFlagsOf(cluster: ClusterProgress): readonly CephFlag[] {
  * Clears an earlier version's extra flags after an upgrade during a power failure, so that running guests regain their
  * storage.
  */
-export function releaseOldFlags(edit: OutageEdit): void {
+export function releaseOldFlags(edit: OutageEditor): void {
   for (const cluster of Object.values(edit.outage.clusters)) {
     const { cluster: name, ceph, cephAsk } = cluster
     const flags = oldFlagsOf(cluster)
@@ -59,7 +59,7 @@ export function releaseOldFlags(edit: OutageEdit): void {
 }
 
 /** Records that the last Ceph action has succeeded. */
-export function noteCephFlags(edit: OutageEdit, name: string): void {
+export function noteCephFlags(edit: OutageEditor, name: string): void {
   const cluster = edit.cluster(name)
   const done = { cephAsk: NO_ATTEMPT }
   if (cluster.ceph === 'clearing') edit.setCluster(name, { ...done, ceph: 'clear', cephFlags: undefined })
@@ -71,12 +71,12 @@ export function noteCephFlags(edit: OutageEdit, name: string): void {
  * Clears the plan's flags, and reports whether none is left. While `isPatient`, `noout` stays until Ceph is healthy, so
  * that OSDs that are still starting are not marked out.
  */
-export function clearCephFlags(edit: OutageEdit, name: string, isPatient: boolean): boolean {
+export function clearCephFlags(edit: OutageEditor, name: string, isPatient: boolean): boolean {
   const cluster = edit.cluster(name)
   const { ceph, cephAsk } = cluster
   if (ceph === 'clear') return true
   if (ceph !== 'clearing' && oldFlagsOf(cluster).length === 0) {
-    const next = letGo(ownersOf(edit.state, name, 'noout', 'ups'))
+    const next = decideRelease(ownersOf(edit.state, name, 'noout', 'ups'))
     if (next.do === 'leave' && !isInFlight(edit.draft, cephAsk)) {
       edit.setCluster(name, { ceph: 'clear', cephFlags: undefined, cephAsk: NO_ATTEMPT })
       return true

@@ -1,15 +1,15 @@
 import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
-import { letGo, ownersOf } from '../../actions/shared-settings.ts'
+import { decideRelease, ownersOf } from '../../actions/shared-settings.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
-import { clause, list, spell } from '../../phrase.ts'
+import { asClause, durationText, list } from '../../phrase.ts'
 import type { Attempt } from '../../state/features/cluster-actions.ts'
 import type { ClusterProgress } from '../../state/features/ups.ts'
 import type { PowerSite } from '../../state/features/ups-site.ts'
 import { feedsOf } from '../../state/initial.ts'
 import { type At, elapsedMs } from '../../time.ts'
-import { hurryOf } from '../battery/runtime.ts'
-import type { OutageEdit } from '../outage-edit.ts'
-import { HA_NEED_MS } from '../timing/budget.ts'
+import { urgencyOf } from '../battery/runtime.ts'
+import type { OutageEditor } from '../outage-edit.ts'
+import { HA_RELEASE_MS } from '../timing/budget.ts'
 
 const HA_LIMIT_MS = 60_000
 
@@ -18,15 +18,15 @@ const HA_LIMIT_MS = 60_000
  * LRMs hold their watchdogs for ten more minutes. With `refused`, HA stays armed. In the last two states, losing quorum
  * resets the remaining nodes.
  */
-export type HaStand = 'wait' | 'quiet' | 'holding' | 'refused'
+export type HaReleaseState = 'wait' | 'quiet' | 'holding' | 'refused'
 
 /**
  * Disarms HA before the first node of a cluster shuts down. Otherwise the remaining nodes would fence themselves on
  * losing quorum, and HA would move guests to nodes that are about to shut down.
  */
-export function quietHa(edit: OutageEdit, name: string): HaStand {
+export function releaseHaWatchdogs(edit: OutageEditor, name: string): HaReleaseState {
   const site = edit.site(name)
-  if (isHeldAfterAll(edit.cluster(name), site)) {
+  if (isHaActiveAgain(edit.cluster(name), site)) {
     edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAsk: NO_ATTEMPT, haFollowedAt: undefined })
   }
   const cluster = edit.cluster(name)
@@ -36,28 +36,31 @@ export function quietHa(edit: OutageEdit, name: string): HaStand {
     // An arm command that is still in flight could take effect after the disarm command.
     if (isInFlight(edit.draft, cluster.haAsk)) return 'wait'
     edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAsk: NO_ATTEMPT, haFollowedAt: undefined })
-    return quietHa(edit, name)
+    return releaseHaWatchdogs(edit, name)
   }
   if (site === undefined) {
     const isAsked = feedsOf(edit.state).peersConfigured.includes(name)
-    if (!isAsked && cluster.haWay === undefined) return free(edit, name)
-    return isLate(edit, cluster.haSince) ? refuse(edit, name, 'the HA status was never read') : waitFor(edit, cluster)
+    if (!isAsked && cluster.haWay === undefined) return recordNothingToRelease(edit, name)
+    return isLate(edit, cluster.haSince)
+      ? recordReleaseFailed(edit, name, 'the HA status was never read')
+      : waitFor(edit, cluster)
   }
   // If the plan has rearmed HA itself, that may not be visible yet, so HA is disarmed again.
-  if (cluster.ha === 'armed' && site.ha.quiet && cluster.haWay === undefined) return free(edit, name)
-  if (cluster.ha === 'quieting' && site.ha.quiet && isSince(cluster.haAsk, site)) return noteQuiet(edit, name)
+  if (cluster.ha === 'armed' && site.ha.quiet && cluster.haWay === undefined) return recordNothingToRelease(edit, name)
+  if (cluster.ha === 'quieting' && site.ha.quiet && wasReadAfterRequest(cluster.haAsk, site))
+    return recordHaReleased(edit, name)
   if (cluster.haFollowedAt !== undefined) return awaitLrms(edit, cluster, cluster.haFollowedAt)
   if (isLate(edit, cluster.haSince)) {
-    return refuse(edit, name, cluster.haAsk.lastError ?? site.ha.busy ?? 'timed out')
+    return recordReleaseFailed(edit, name, cluster.haAsk.lastError ?? site.ha.busy ?? 'timed out')
   }
-  return askQuiet(edit, cluster, site)
+  return requestHaRelease(edit, cluster, site)
 }
 
 /**
  * Reports whether HA is active although the plan recorded it as disarmed: it was recorded too early, or HA was armed
  * since.
  */
-function isHeldAfterAll({ ha, haSince }: ClusterProgress, site: PowerSite | undefined): boolean {
+function isHaActiveAgain({ ha, haSince }: ClusterProgress, site: PowerSite | undefined): boolean {
   if (ha !== 'free' && ha !== 'quiet') return false
   return site?.trusted === true && !site.ha.quiet && haSince !== undefined && elapsedMs(haSince, site.at) > 0
 }
@@ -66,15 +69,15 @@ function isHeldAfterAll({ ha, haSince }: ClusterProgress, site: PowerSite | unde
  * Reports whether the wait for HA is over. An urgent shutdown waits less, because nodes that shut down together do not
  * need HA disarmed.
  */
-function isLate(edit: OutageEdit, since: At): boolean {
+function isLate(edit: OutageEditor, since: At): boolean {
   const { state, policy, outage, now } = edit
-  const isInHurry = edit.hosts().some(({ fed }) => hurryOf(state, policy, outage, fed, now) !== undefined)
-  const limitMs = isInHurry ? Math.min(policy.haDeadlineMs, HA_NEED_MS) : policy.haDeadlineMs
+  const isInHurry = edit.hosts().some(({ fed }) => urgencyOf(state, policy, outage, fed, now) !== undefined)
+  const limitMs = isInHurry ? Math.min(policy.haDeadlineMs, HA_RELEASE_MS) : policy.haDeadlineMs
   return elapsedMs(since, now) >= limitMs
 }
 
 /** Reports whether the cluster was read after the request, which also covers a lost response. */
-function isSince({ askedAt }: Attempt, { at, trusted }: PowerSite): boolean {
+function wasReadAfterRequest({ askedAt }: Attempt, { at, trusted }: PowerSite): boolean {
   return trusted && (askedAt === undefined || elapsedMs(askedAt, at) > 0)
 }
 
@@ -82,23 +85,23 @@ function isSince({ askedAt }: Attempt, { at, trusted }: PowerSite): boolean {
  * Waits for the LRMs to become idle, which cannot be sped up. One that misses the deadline must still have work of an
  * unknown kind.
  */
-function awaitLrms(edit: OutageEdit, { cluster }: ClusterProgress, followedAt: At): HaStand {
+function awaitLrms(edit: OutageEditor, { cluster }: ClusterProgress, followedAt: At): HaReleaseState {
   const leftMs = LRM_IDLE_MS + edit.policy.haDeadlineMs - elapsedMs(followedAt, edit.now)
-  if (leftMs <= 0) return refuse(edit, cluster, `${holdersOf(edit, cluster)} longer than expected`)
+  if (leftMs <= 0) return recordReleaseFailed(edit, cluster, `${holdersOf(edit, cluster)} longer than expected`)
   edit.draft.wakeIn(leftMs)
   return 'holding'
 }
 
-function holdersOf(edit: OutageEdit, cluster: string): string {
+function holdersOf(edit: OutageEditor, cluster: string): string {
   const holding = edit.site(cluster)?.ha.holding ?? []
   if (holding.length === 0) return 'LRMs hold their watchdogs'
   return `${list(holding)} ${holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'}`
 }
 
-function askQuiet(edit: OutageEdit, cluster: ClusterProgress, site: PowerSite): HaStand {
+function requestHaRelease(edit: OutageEditor, cluster: ClusterProgress, site: PowerSite): HaReleaseState {
   const { ha } = site
   const name = cluster.cluster
-  if (ha.way === 'none') return refuse(edit, name, ha.why ?? 'there is no way to do it')
+  if (ha.way === 'none') return recordReleaseFailed(edit, name, ha.why ?? 'there is no way to do it')
   const isBusy = ha.busy !== undefined && cluster.ha === 'armed'
   if (isBusy || !mayRetry(edit.draft, cluster.haAsk)) return waitFor(edit, cluster)
   // The HA resources are recorded before they are changed, so that they can be restored.
@@ -106,66 +109,66 @@ function askQuiet(edit: OutageEdit, cluster: ClusterProgress, site: PowerSite): 
   // Services that were set to `ignored` must be restored the same way, even if a freeze has ended since.
   const way = cluster.haWay === 'ignore' ? 'ignore' : ha.way
   if (way === 'ignore' && services.length === 0) {
-    noteFollowed(edit, name)
-    return quietHa(edit, name)
+    recordServicesIgnored(edit, name)
+    return releaseHaWatchdogs(edit, name)
   }
   const haAsk = sendPlanAction(edit.draft, cluster.haAsk, { do: 'quiet-ha', cluster: name, way, services }, HA_LIMIT_MS)
   edit.setCluster(name, { ha: 'quieting', haWay: way, haServices: services, haAsk })
   return waitFor(edit, cluster)
 }
 
-function waitFor(edit: OutageEdit, { haSince }: ClusterProgress): 'wait' {
+function waitFor(edit: OutageEditor, { haSince }: ClusterProgress): 'wait' {
   const leftMs = edit.policy.haDeadlineMs - (haSince === undefined ? 0 : elapsedMs(haSince, edit.now))
   edit.draft.wakeIn(Math.max(0, leftMs))
   return 'wait'
 }
 
-function free(edit: OutageEdit, name: string): 'quiet' {
+function recordNothingToRelease(edit: OutageEditor, name: string): 'quiet' {
   edit.setCluster(name, { ha: 'free', haSince: edit.now })
   return 'quiet'
 }
 
-function refuse(edit: OutageEdit, name: string, why: string): 'refused' {
+function recordReleaseFailed(edit: OutageEditor, name: string, why: string): 'refused' {
   const { haServices, haSince } = edit.cluster(name)
   edit.setCluster(name, { ha: 'refused' })
   const what = haServices.length === 0 ? '' : ` (${list(haServices.map(({ sid }) => sid))})`
-  const within = haSince === undefined ? '' : ` within ${spell(elapsedMs(haSince, edit.now))}`
+  const within = haSince === undefined ? '' : ` within ${durationText(elapsedMs(haSince, edit.now))}`
   edit.report(
     'power-ha-refused',
-    `HA in cluster ${name}${what} could not be disarmed${within}: ${clause(why)}. Nodes shut down only if the rest keeps quorum, or all together.`,
+    `HA in cluster ${name}${what} could not be disarmed${within}: ${asClause(why)}. Nodes shut down only if the rest keeps quorum, or all together.`,
   )
   return 'refused'
 }
 
 /** Records that HA now ignores its services, which is all that HA before pve-ha-manager 5.1.3 supports. */
-export function noteFollowed(edit: OutageEdit, name: string): void {
+export function recordServicesIgnored(edit: OutageEditor, name: string): void {
   edit.setCluster(name, { ha: 'quieting', haFollowedAt: edit.now, haAsk: { ...NO_ATTEMPT, askedAt: edit.now } })
   if (edit.site(name)?.ha.disarmed === true) return
   edit.report(
     'power-ha-letting-go',
-    `HA in cluster ${name} ignores its resources for now, but ${holdersOf(edit, name)} for up to ${spell(LRM_IDLE_MS)} more. Until then nodes shut down only if the rest keeps quorum, or all together.`,
+    `HA in cluster ${name} ignores its resources for now, but ${holdersOf(edit, name)} for up to ${durationText(LRM_IDLE_MS)} more. Until then nodes shut down only if the rest keeps quorum, or all together.`,
   )
 }
 
-export function noteQuiet(edit: OutageEdit, name: string): 'quiet' {
+export function recordHaReleased(edit: OutageEditor, name: string): 'quiet' {
   edit.setCluster(name, { ha: 'quiet', haSince: edit.now, haAsk: NO_ATTEMPT })
   edit.report('power-ha-quiet', `HA in cluster ${name} has released the node watchdogs: no node will fence itself.`)
   return 'quiet'
 }
 
 /** Reports whether the plan has disarmed HA and has not yet seen it armed again. */
-export function isOursToArm({ ha, haWay }: ClusterProgress): boolean {
+export function mustRearmHa({ ha, haWay }: ClusterProgress): boolean {
   return haWay !== undefined && ha !== 'rearmed' && ha !== 'free'
 }
 
 /** Undoes what the plan did to HA, and reports whether nothing of that is left to do. It needs a view with quorum. */
-export function armHa(edit: OutageEdit, name: string): boolean {
+export function armHa(edit: OutageEditor, name: string): boolean {
   const cluster = edit.cluster(name)
   // Any disarm attempt may have taken effect, regardless of its result.
-  if (!isOursToArm(cluster) || cluster.haWay === undefined) return true
+  if (!mustRearmHa(cluster) || cluster.haWay === undefined) return true
   const site = edit.site(name)
   if (site?.trusted !== true) return false
-  const next = letGo(cluster.haWay === 'disarm' ? ownersOf(edit.state, name, 'ha-disarmed', 'ups') : [])
+  const next = decideRelease(cluster.haWay === 'disarm' ? ownersOf(edit.state, name, 'ha-disarmed', 'ups') : [])
   if (next.do === 'wait' || isStartingPastFreeze(edit, cluster, site)) return false
   if (next.do === 'leave') {
     edit.setCluster(name, { ha: 'rearmed', haAsk: NO_ATTEMPT })
@@ -175,7 +178,8 @@ export function armHa(edit: OutageEdit, name: string): boolean {
     )
     return true
   }
-  if (cluster.ha === 'arming' && isAsBefore(cluster, site) && isSince(cluster.haAsk, site)) return noteArmed(edit, name)
+  if (cluster.ha === 'arming' && isHaRestored(cluster, site) && wasReadAfterRequest(cluster.haAsk, site))
+    return noteArmed(edit, name)
   if (!mayRetry(edit.draft, cluster.haAsk)) return false
   const before = cluster.ha === 'arming' ? cluster.haAsk : NO_ATTEMPT
   const { haWay: way, haServices: services } = cluster
@@ -186,7 +190,7 @@ export function armHa(edit: OutageEdit, name: string): boolean {
 
 /** A frozen HA starts nothing, so its guests stay `ignored` until the plan has started them itself. */
 function isStartingPastFreeze(
-  { outage }: OutageEdit,
+  { outage }: OutageEditor,
   { cluster, ha, haWay }: ClusterProgress,
   site: PowerSite,
 ): boolean {
@@ -200,12 +204,12 @@ function isStartingPastFreeze(
  * Reports whether HA's settings are restored. The watchdogs are no indication, because an LRM may hold one regardless
  * of what HA manages.
  */
-function isAsBefore({ haWay, haServices }: ClusterProgress, { ha }: PowerSite): boolean {
+function isHaRestored({ haWay, haServices }: ClusterProgress, { ha }: PowerSite): boolean {
   if (haWay === 'disarm') return ha.disarmed !== true
   return haServices.every(({ sid }) => ha.services.some((each) => each.sid === sid))
 }
 
-export function noteArmed(edit: OutageEdit, name: string): true {
+export function noteArmed(edit: OutageEditor, name: string): true {
   edit.setCluster(name, { ha: 'rearmed', haAsk: NO_ATTEMPT, haFollowedAt: undefined })
   edit.report('power-ha-armed', `HA in cluster ${name} is armed again.`)
   return true

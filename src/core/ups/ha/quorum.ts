@@ -1,9 +1,9 @@
 import type { HostProgress } from '../../state/features/ups.ts'
 import type { PowerSite } from '../../state/features/ups-site.ts'
-import type { OutageEdit } from '../outage-edit.ts'
+import type { OutageEditor } from '../outage-edit.ts'
 
 /** Reports whether the cluster would lose quorum without these hosts. Unknown vote counts are treated as a loss. */
-export function costsQuorum(edit: OutageEdit, cluster: string, going: readonly HostProgress[]): boolean {
+export function costsQuorum(edit: OutageEditor, cluster: string, going: readonly HostProgress[]): boolean {
   const site = edit.site(cluster)
   if (site === undefined) return false
   const after = votesWithout(

@@ -1,9 +1,9 @@
-import { isHeard, unitOf } from '../../queries/supply.ts'
+import { hasFreshStatus, unitOf } from '../../queries/supply.ts'
 import type { HostProgress, UnitRow } from '../../state/features/ups.ts'
 import { roundOf } from '../../state/initial.ts'
 import { type At, elapsedMs, later } from '../../time.ts'
-import { isToGo } from '../battery/runtime.ts'
-import type { OutageEdit } from '../outage-edit.ts'
+import { mayShutDown } from '../battery/runtime.ts'
+import type { OutageEditor } from '../outage-edit.ts'
 import { bootOf } from './signs-of-life.ts'
 
 /** Machines that get their power back together begin to count their uptime within this time of each other. */
@@ -13,15 +13,15 @@ const BOOTED_TOGETHER_MS = 5 * 60_000
  * Whether an earlier decision to shut a host down still applies, given that it may have lost power since. `booted`
  * means that it has rebooted and is not on battery. `unsure` means that its uptime or UPS status is not known yet.
  */
-export type Standing = 'applies' | 'booted' | 'unsure'
+export type ShutdownValidity = 'applies' | 'booted' | 'unsure'
 
 /**
  * Checks whether a shutdown still applies. `decidedAt` is the time of the decision, usually the start of the host's
  * stage.
  */
-export function standingOf(edit: OutageEdit, host: HostProgress, decidedAt: At): Standing {
+export function shutdownValidityOf(edit: OutageEditor, host: HostProgress, decidedAt: At): ShutdownValidity {
   const { state, policy, outage, now } = edit
-  if (isToGo(state, policy, outage, host.fed, now)) return isBatteryInDoubt(edit, host) ? 'unsure' : 'applies'
+  if (mayShutDown(state, policy, outage, host.fed, now)) return isBatteryInDoubt(edit, host) ? 'unsure' : 'applies'
   const boot = bootOf(state, host.host)
   // Without an uptime, only a process that has monitored the host since the decision knows that it never went down.
   if (boot === undefined) return isAfter(roundOf(state).startedAt, decidedAt) ? 'unsure' : 'applies'
@@ -34,7 +34,7 @@ export function standingOf(edit: OutageEdit, host: HostProgress, decidedAt: At):
  * Reports whether the wait for an uptime is over. It counts from the return of mains or the start of this process,
  * whichever is later.
  */
-export function hasWaitedForUptime(edit: OutageEdit, host: HostProgress): boolean {
+export function hasWaitedForUptime(edit: OutageEditor, host: HostProgress): boolean {
   const changes = unitsOf(edit, host).flatMap(({ since }) => (since.bootId === edit.now.bootId ? [since] : []))
   return [roundOf(edit.state).startedAt, ...changes].every((at) =>
     edit.draft.hasReached(later(at, edit.policy.nodeDeadlineMs)),
@@ -45,7 +45,7 @@ export function hasWaitedForUptime(edit: OutageEdit, host: HostProgress): boolea
  * Reports whether the UPS is not responding and the host has stopped responding since its uptime was read. A repeated
  * shutdown command could then reach the host just as it comes up.
  */
-export function mayBeBooting(edit: OutageEdit, host: HostProgress): boolean {
+export function mayBeBooting(edit: OutageEditor, host: HostProgress): boolean {
   const readAt = bootOf(edit.state, host.host)?.readAt
   const lostAt = edit.state.hosts[host.host]?.outage?.startedAt
   if (readAt === undefined || isBatteryReported(edit, host)) return false
@@ -53,16 +53,16 @@ export function mayBeBooting(edit: OutageEdit, host: HostProgress): boolean {
 }
 
 /** Reports whether a UPS of the host is currently reporting that it is on battery or in forced shutdown. */
-export function isBatteryReported(edit: OutageEdit, host: HostProgress): boolean {
+export function isBatteryReported(edit: OutageEditor, host: HostProgress): boolean {
   return unitsOf(edit, host).some((row) => {
     const unit = unitOf(edit.policy, row.unit)
     const isDraining = row.supply === 'battery' || row.fsd === 'ordered'
-    return isDraining && unit !== undefined && isHeard(edit.state, unit, edit.now)
+    return isDraining && unit !== undefined && hasFreshStatus(edit.state, unit, edit.now)
   })
 }
 
 /** Returns when a UPS of the host last reported being on battery, or undefined if one still does or none has. */
-export function staleBatteryAt(edit: OutageEdit, host: HostProgress): At | undefined {
+export function staleBatteryAt(edit: OutageEditor, host: HostProgress): At | undefined {
   if (isBatteryReported(edit, host)) return undefined
   return unitsOf(edit, host)
     .filter(({ supply, fsd }) => supply === 'battery' || fsd === 'ordered')
@@ -74,7 +74,7 @@ export function staleBatteryAt(edit: OutageEdit, host: HostProgress): At | undef
  * A UPS that stopped responding on battery still counts as on battery. But upsd often starts later than the nodes after a
  * blackout, so that status says nothing about a host that has booted since it was read.
  */
-export function isBatteryInDoubt(edit: OutageEdit, host: HostProgress): boolean {
+export function isBatteryInDoubt(edit: OutageEditor, host: HostProgress): boolean {
   const boot = bootOf(edit.state, host.host)
   const heardAt = staleBatteryAt(edit, host)
   return boot !== undefined && heardAt !== undefined && isAfter(boot.at, heardAt)
@@ -88,6 +88,6 @@ function isAfter(at: At, stored: At): boolean {
   return elapsedMs(stored, at) > 0 || (stored.bootId !== at.bootId && at.monoMs > -BOOTED_TOGETHER_MS)
 }
 
-function unitsOf({ state }: OutageEdit, { fed }: HostProgress): readonly UnitRow[] {
+function unitsOf({ state }: OutageEditor, { fed }: HostProgress): readonly UnitRow[] {
   return fed.units.flatMap((unit) => state.upsUnits[unit] ?? [])
 }

@@ -1,18 +1,18 @@
 import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
-import { clause, spell } from '../../phrase.ts'
+import { asClause, durationText } from '../../phrase.ts'
 import { endRequest, makeRequest } from '../../power/requests.ts'
-import { isSettled } from '../../queries/plan-progress.ts'
-import { isHeard, supplyOf, unitOf } from '../../queries/supply.ts'
+import { isShutdownOver } from '../../queries/plan-progress.ts'
+import { hasFreshStatus, supplyOf, unitOf } from '../../queries/supply.ts'
 import type { PowerRequest } from '../../state/features/power.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import type { State } from '../../state/types.ts'
-import type { FedHost } from '../../state/ups-policy.ts'
+import type { UpsHostPolicy } from '../../state/ups-policy.ts'
 import { type At, elapsedMs, later } from '../../time.ts'
-import type { OutageEdit } from '../outage-edit.ts'
-import { learn, learnedBoot, learnedMs } from '../timing/learned.ts'
-import { drawsNothing, isVerifiedOff, livedSince, look } from './signs-of-life.ts'
-import { cycleOf, keptPower, powerSentAt, untilCarriedMs, untilTurnMs } from './switching-on.ts'
+import type { OutageEditor } from '../outage-edit.ts'
+import { bootDurationKey, measuredMs, recordDuration } from '../timing/learned.ts'
+import { drawsOnlyStandby, hasRepliedSince, isVerifiedOff, probeHostNow } from './signs-of-life.ts'
+import { cycleOf, keptPower, powerSentAt, untilTurnMs, untilUpsCanStartMs } from './switching-on.ts'
 
 const WAKE_LIMIT_MS = 20_000
 /** The interval at which a Wake-on-LAN packet is resent. */
@@ -20,9 +20,9 @@ const WAKE_AGAIN_MS = 60_000
 const WAKE_TRIES = 5
 
 /** A host that still draws only standby power after this time has not received the packets. */
-const UNHEARD_MS = 2 * 60_000
-const LOOK_AGAIN_MS = 5_000
-const NOTED_EVERY_MS = 15_000
+const WAKE_TIMEOUT_MS = 2 * 60_000
+const RECHECK_MS = 5_000
+const WRITE_INTERVAL_MS = 15_000
 const CYCLE_AGAIN_MS = 30_000
 const MAX_PAUSE_MS = 30 * 60_000
 /** A reply this long after a host went off cannot be a delayed packet from its shutdown. */
@@ -32,15 +32,17 @@ const ALIVE_MS = 5_000
  * Starts the hosts in reverse order of their stages. Each stage waits for the previous one, up to a deadline. Hosts of
  * one stage boot in parallel, as far as their UPS allows.
  */
-export function bringBack(edit: OutageEdit): void {
+export function restartHosts(edit: OutageEditor): void {
   const ranks = [...new Set(edit.hosts().map(({ stage }) => stage))].sort((a, b) => b - a)
   for (const rank of ranks) {
     const own = edit.hosts().filter(({ stage }) => stage === rank)
     // Hosts with fewer attempts go first, because one that was already tried may just be booting slowly.
     own.sort((a, b) => a.ask.attempts - b.ask.attempts)
     for (const { host } of own) stepHost(edit, host)
-    const waited = edit.hosts().filter((host) => host.stage === rank && (host.step === 'starting' || isSettled(host)))
-    if (waited.some((host) => !isOutOfPatience(edit, host))) return
+    const waited = edit
+      .hosts()
+      .filter((host) => host.stage === rank && (host.step === 'starting' || isShutdownOver(host)))
+    if (waited.some((host) => !hasStartTimedOut(edit, host))) return
   }
 }
 
@@ -48,28 +50,28 @@ export function bringBack(edit: OutageEdit): void {
  * Reports whether to stop waiting for a host, because every start method has timed out or it has delayed the others for
  * too long.
  */
-export function isOutOfPatience(edit: OutageEdit, { startBegunAt, host, fed, way, rounds }: HostProgress): boolean {
+export function hasStartTimedOut(edit: OutageEditor, { startBegunAt, host, fed, way, rounds }: HostProgress): boolean {
   if (startBegunAt !== undefined && ((rounds ?? 0) > 0 || fed.startBy[way ?? 0] === undefined)) return true
   const from = startBegunAt ?? edit.outage.returningAt ?? edit.now
-  const leftMs = edit.policy.firmwareWaitMs + 2 * patienceMs(edit, host) - elapsedMs(from, edit.now)
+  const leftMs = edit.policy.firmwareWaitMs + 2 * bootTimeoutMs(edit, host) - elapsedMs(from, edit.now)
   if (leftMs > 0) edit.draft.wakeIn(leftMs)
   return leftMs <= 0
 }
 
 /** Returns how long a host may take to boot before the next start method is tried. */
-function patienceMs(edit: OutageEdit, host: string): number {
-  return Math.max(edit.policy.bootPatienceMs, 2 * (learnedMs(edit.state, learnedBoot(host)) ?? 0))
+function bootTimeoutMs(edit: OutageEditor, host: string): number {
+  return Math.max(edit.policy.bootPatienceMs, 2 * (measuredMs(edit.state, bootDurationKey(host)) ?? 0))
 }
 
-function stepHost(edit: OutageEdit, name: string): void {
+function stepHost(edit: OutageEditor, name: string): void {
   const host = edit.outage.hosts[name]
   if (host === undefined) return
-  if (isSettled(host)) return begin(edit, host)
+  if (isShutdownOver(host)) return begin(edit, host)
   if (host.step === 'starting') return start(edit, host)
   if (host.step === 'on' && edit.state.hostsNow[name]?.verdict === 'down') begin(edit, host)
 }
 
-function begin(edit: OutageEdit, host: HostProgress): void {
+function begin(edit: OutageEditor, host: HostProgress): void {
   // The firmware or a person has already started the host.
   if (host.step !== 'on' && isAlive(edit, host)) return noteOn(edit, host)
   if (!mayStart(edit, host.fed)) return
@@ -91,30 +93,30 @@ function begin(edit: OutageEdit, host: HostProgress): void {
  * Reports whether a host's UPSes are ready for it to start, so that a second power failure would not take it down at
  * once.
  */
-export function mayStart({ state, policy, now }: OutageEdit, { units, onBatteryWhen }: FedHost): boolean {
+export function mayStart({ state, policy, now }: OutageEditor, { units, onBatteryWhen }: UpsHostPolicy): boolean {
   const isGood = (name: string): boolean => {
     const unit = unitOf(policy, name)
     if (unit === undefined) return true
     // The charge of an unreachable UPS is not checked, because its upsd may run on the host that has to be started.
-    const charge = isHeard(state, unit, now) ? state.upsNow[name]?.heard?.chargePercent : undefined
+    const charge = hasFreshStatus(state, unit, now) ? state.upsNow[name]?.heard?.chargePercent : undefined
     return supplyOf(state, unit, now) !== 'battery' && (charge === undefined || charge >= policy.returnChargePercent)
   }
   return units.length === 0 || (onBatteryWhen === 'all' ? units.some(isGood) : units.every(isGood))
 }
 
-function start(edit: OutageEdit, host: HostProgress): void {
+function start(edit: OutageEditor, host: HostProgress): void {
   if (isAlive(edit, host)) return noteOn(edit, host)
-  look(edit, host.host)
+  probeHostNow(edit, host.host)
   const current = edit.outage.hosts[host.host] ?? host
   const ways = current.fed.startBy
   const way = ways[current.way ?? 0]
   if (way === undefined) return pause(edit, current)
   const wayAt = current.wayAt ?? edit.now
-  const limitMs = limitOf(edit, current, way)
+  const limitMs = startMethodTimeoutMs(edit, current, way)
   const leftMs = limitMs - elapsedMs(wayAt, edit.now)
   if (leftMs <= 0) {
     // A Wake-on-LAN action that is in flight finishes first.
-    if (!isInFlight(edit.draft, current.ask)) nextWay(edit, current)
+    if (!isInFlight(edit.draft, current.ask)) tryNextStartMethod(edit, current)
     return
   }
   edit.draft.wakeIn(leftMs)
@@ -122,24 +124,28 @@ function start(edit: OutageEdit, host: HostProgress): void {
   else if (way === 'outlet') cycle(edit, current, wayAt)
 }
 
-function limitOf(edit: OutageEdit, current: HostProgress, way: FedHost['startBy'][number]): number {
+function startMethodTimeoutMs(
+  edit: OutageEditor,
+  current: HostProgress,
+  way: UpsHostPolicy['startBy'][number],
+): number {
   const { host } = current
   if (way === 'firmware') return firmwareMs(edit, current)
-  if (way === 'wake' && drawsNothing(edit.state, host, edit.now)) return UNHEARD_MS
-  return patienceMs(edit, host)
+  if (way === 'wake' && drawsOnlyStandby(edit.state, host, edit.now)) return WAKE_TIMEOUT_MS
+  return bootTimeoutMs(edit, host)
 }
 
 /**
  * Returns how long to wait for the firmware to start a host. It is 0 if the host never lost power, and a full boot time
  * if the next method would cut power without a meter reading.
  */
-function firmwareMs(edit: OutageEdit, host: HostProgress): number {
+function firmwareMs(edit: OutageEditor, host: HostProgress): number {
   if (keptPower(edit, host)) return 0
   const { firmwareWaitMs, bootPatienceMs } = edit.policy
   const next = host.fed.startBy[(host.way ?? 0) + 1]
-  const isSeenOff = next !== 'outlet' || host.offAt === undefined || drawsNothing(edit.state, host.host, edit.now)
+  const isSeenOff = next !== 'outlet' || host.offAt === undefined || drawsOnlyStandby(edit.state, host.host, edit.now)
   if (next !== undefined && isSeenOff) return firmwareWaitMs
-  const learned = learnedMs(edit.state, learnedBoot(host.host))
+  const learned = measuredMs(edit.state, bootDurationKey(host.host))
   return Math.max(firmwareWaitMs, learned === undefined ? bootPatienceMs : 2 * learned)
 }
 
@@ -147,38 +153,38 @@ function firmwareMs(edit: OutageEdit, host: HostProgress): number {
  * Reports whether a host is up again. One that was never verified off may just be shutting down slowly, so it must
  * reply after its shutdown deadline.
  */
-function isAlive(edit: OutageEdit, host: HostProgress): boolean {
+function isAlive(edit: OutageEditor, host: HostProgress): boolean {
   const verdict = edit.state.hostsNow[host.host]?.verdict
   const from =
     host.offAt ?? (host.shutdownAt === undefined ? undefined : later(host.shutdownAt, edit.policy.nodeDeadlineMs))
   if (from === undefined) return verdict === 'up'
-  return verdict === 'up' && livedSince(edit.state, host.host, later(from, ALIVE_MS))
+  return verdict === 'up' && hasRepliedSince(edit.state, host.host, later(from, ALIVE_MS))
 }
 
-function noteOn(edit: OutageEdit, host: HostProgress): void {
+function noteOn(edit: OutageEditor, host: HostProgress): void {
   endOwnRequests(edit, host.host)
   const way = host.fed.startBy[host.way ?? 0]
   if (host.wayAt !== undefined && (way === 'wake' || way === 'outlet')) {
-    learn(edit.draft, learnedBoot(host.host), elapsedMs(host.wayAt, edit.now))
+    recordDuration(edit.draft, bootDurationKey(host.host), elapsedMs(host.wayAt, edit.now))
   }
   edit.setHost(host.host, { step: 'on', since: edit.now, onAt: edit.now, ask: NO_ATTEMPT })
   edit.report('power-node-back', `${host.host} is back online.`, { host: host.host })
 }
 
-function nextWay(edit: OutageEdit, host: HostProgress): void {
+function tryNextStartMethod(edit: OutageEditor, host: HostProgress): void {
   endOwnRequests(edit, host.host)
   edit.setHost(host.host, { way: (host.way ?? 0) + 1, wayAt: edit.now, ask: NO_ATTEMPT })
   edit.draft.wakeIn(0)
 }
 
 /** Reports that all start methods have failed, and retries them after a backoff, indefinitely. */
-function pause(edit: OutageEdit, host: HostProgress): void {
+function pause(edit: OutageEditor, host: HostProgress): void {
   const rounds = host.rounds ?? 0
   if (host.toldLate !== true) {
     edit.setHost(host.host, { toldLate: true })
-    const took = host.startBegunAt === undefined ? '' : ` after ${spell(elapsedMs(host.startBegunAt, edit.now))}`
+    const took = host.startBegunAt === undefined ? '' : ` after ${durationText(elapsedMs(host.startBegunAt, edit.now))}`
     const ways = host.fed.startBy.length === 0 ? 'no way to start it is configured' : 'every way to start it was tried'
-    const why = host.ask.lastError === undefined ? '' : ` (${clause(host.ask.lastError)})`
+    const why = host.ask.lastError === undefined ? '' : ` (${asClause(host.ask.lastError)})`
     edit.report('power-node-not-back', `${host.host} has not come back${took}: ${ways}${why}. Start it by hand.`, {
       host: host.host,
     })
@@ -190,7 +196,7 @@ function pause(edit: OutageEdit, host: HostProgress): void {
   edit.draft.wakeIn(0)
 }
 
-function wake(edit: OutageEdit, host: HostProgress): void {
+function wake(edit: OutageEditor, host: HostProgress): void {
   if (host.ask.attempts >= WAKE_TRIES || !mayRetry(edit.draft, host.ask)) return
   const waitMs = untilSwitchedOnMs(edit, host)
   if (waitMs > 0) return mayBoot(edit, host) ? edit.draft.wakeIn(waitMs) : waitForTurn(edit, host, waitMs)
@@ -211,9 +217,9 @@ function wake(edit: OutageEdit, host: HostProgress): void {
  * Reports whether a packet may have started the host. If Wake-on-LAN is the last method, a host in standby gets a
  * second packet before it is given up.
  */
-function mayBoot({ state, now }: OutageEdit, { host, ask, fed, way }: HostProgress): boolean {
+function mayBoot({ state, now }: OutageEditor, { host, ask, fed, way }: HostProgress): boolean {
   if (ask.attempts === 0) return false
-  return ask.attempts > 1 || fed.startBy[(way ?? 0) + 1] !== undefined || !drawsNothing(state, host, now)
+  return ask.attempts > 1 || fed.startBy[(way ?? 0) + 1] !== undefined || !drawsOnlyStandby(state, host, now)
 }
 
 /**
@@ -221,7 +227,7 @@ function mayBoot({ state, now }: OutageEdit, { host, ask, fed, way }: HostProgre
  * This happens once per attempt and one host at a time. A cycle that was cancelled before cutting power is requested
  * again.
  */
-function cycle(edit: OutageEdit, host: HostProgress, wayAt: At): void {
+function cycle(edit: OutageEditor, host: HostProgress, wayAt: At): void {
   const { state, now, policy } = edit
   notePower(edit, host)
   const own = hostPolicy(state, host.host)
@@ -240,7 +246,7 @@ function cycle(edit: OutageEdit, host: HostProgress, wayAt: At): void {
     reason: 'starting it after a power failure',
     goal: 'cycle',
     blocks: [],
-    until: { at: later(now, patienceMs(edit, host.host)) },
+    until: { at: later(now, bootTimeoutMs(edit, host.host)) },
     holdMs: policy.outletHoldMs,
   })
   edit.setHost(host.host, {
@@ -251,23 +257,23 @@ function cycle(edit: OutageEdit, host: HostProgress, wayAt: At): void {
 }
 
 /** Records when the cycle turned the outlet on, so that other starts are staggered even after the cycle ends. */
-function notePower(edit: OutageEdit, { host, switchedOnAt }: HostProgress): void {
+function notePower(edit: OutageEditor, { host, switchedOnAt }: HostProgress): void {
   const cycle = cycleOf(edit.state, host)
   const at = cycle === undefined ? undefined : powerSentAt(cycle)
   if (at !== undefined && at !== switchedOnAt) edit.setHost(host, { switchedOnAt: at })
 }
 
 /** Returns the time until the host may be switched on. The UPS is rechecked, because mains may have failed again. */
-function untilSwitchedOnMs(edit: OutageEdit, host: HostProgress): number {
-  return mayStart(edit, host.fed) ? untilCarriedMs(edit, host) : LOOK_AGAIN_MS
+function untilSwitchedOnMs(edit: OutageEditor, host: HostProgress): number {
+  return mayStart(edit, host.fed) ? untilUpsCanStartMs(edit, host) : RECHECK_MS
 }
 
 /**
  * Restarts a host's boot timeout while it waits for its turn. The write is rate-limited, because many hosts may be
  * waiting.
  */
-function waitForTurn(edit: OutageEdit, { host, wayAt }: HostProgress, waitMs: number): void {
-  const isNoted = wayAt !== undefined && elapsedMs(wayAt, edit.now) < NOTED_EVERY_MS
+function waitForTurn(edit: OutageEditor, { host, wayAt }: HostProgress, waitMs: number): void {
+  const isNoted = wayAt !== undefined && elapsedMs(wayAt, edit.now) < WRITE_INTERVAL_MS
   if (!isNoted) edit.setHost(host, { wayAt: edit.now })
   edit.draft.wakeIn(waitMs)
 }
@@ -276,12 +282,12 @@ function hostPolicy(state: State, host: string): HostPolicy | undefined {
   return state.policy.hosts.find(({ name }) => name === host)
 }
 
-function ownRequests({ state }: OutageEdit, host: string): readonly PowerRequest[] {
+function ownRequests({ state }: OutageEditor, host: string): readonly PowerRequest[] {
   return Object.values(state.claims).filter(
     ({ target, purpose, goal }) => target === host && purpose === 'ups' && goal === 'cycle',
   )
 }
 
-export function endOwnRequests(edit: OutageEdit, host: string): void {
+export function endOwnRequests(edit: OutageEditor, host: string): void {
   for (const { id } of ownRequests(edit, host)) endRequest(edit.draft, id)
 }

@@ -3,12 +3,12 @@ import { isIdle } from '../../queries/plan-progress.ts'
 import type { Draft } from '../../state/draft.ts'
 import type { PowerRequest, Purpose } from '../../state/features/power.ts'
 import type { State } from '../../state/types.ts'
-import type { OutageEdit } from '../outage-edit.ts'
+import type { OutageEditor } from '../outage-edit.ts'
 
 const BLOCKS: readonly Purpose[] = ['recovery', 'update', 'maintenance']
 
 /** Renews the leases that keep recovery, updates and maintenance from acting on the hosts that the plan controls. */
-export function renewLeases(edit: OutageEdit): void {
+export function renewLeases(edit: OutageEditor): void {
   const { draft, outage } = edit
   if (outage.dryRun || outage.phase === 'over') return
   const leases = leasesOf(draft.state)

@@ -1,31 +1,37 @@
 import { mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
-import { clause, list, spell } from '../../phrase.ts'
+import { asClause, durationText, list } from '../../phrase.ts'
 import { hasStopped, installingOn } from '../../queries/live-update.ts'
-import { isIdle, isSettled, runsWatchdog } from '../../queries/plan-progress.ts'
+import { isIdle, isShutdownOver, runsWatchdog } from '../../queries/plan-progress.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import { feedsOf, roundOf } from '../../state/initial.ts'
 import { type At, elapsedMs, later } from '../../time.ts'
-import { batteryOf, hurryOf, isToGo } from '../battery/runtime.ts'
+import { batteryOf, mayShutDown, urgencyOf } from '../battery/runtime.ts'
 import { collectGuests, rememberGuests, stopGuests } from '../guests/stop.ts'
 import { setCephFlag } from '../ha/ceph-flags.ts'
-import { type HaStand, quietHa } from '../ha/quieting.ts'
+import { type HaReleaseState, releaseHaWatchdogs } from '../ha/quieting.ts'
 import { costsQuorum } from '../ha/quorum.ts'
-import type { OutageEdit } from '../outage-edit.ts'
+import type { OutageEditor } from '../outage-edit.ts'
 import { isOutOfBudget } from '../timing/due.ts'
-import { learn, learnedMs, learnedNode } from '../timing/learned.ts'
-import { hasWaitedForUptime, isBatteryReported, mayBeBooting, type Standing, standingOf } from './after-blackout.ts'
-import { isVerifiedOff, lastLifeAt, livedSince, look } from './signs-of-life.ts'
+import { measuredMs, nodeDurationKey, recordDuration } from '../timing/learned.ts'
+import {
+  hasWaitedForUptime,
+  isBatteryReported,
+  mayBeBooting,
+  type ShutdownValidity,
+  shutdownValidityOf,
+} from './after-blackout.ts'
+import { hasRepliedSince, isVerifiedOff, lastLifeAt, probeHostNow } from './signs-of-life.ts'
 
 const SHUTDOWN_LIMIT_MS = 30_000
 const SITE_WAIT_MS = 45_000
 /** The number of attempts with one shutdown method before the next is tried. */
-const TRIES_BY_WAY = 2
+const TRIES_PER_METHOD = 2
 /** A reply this long after a host was verified off cannot be a delayed packet. */
 const ALIVE_AGAIN_MS = 10_000
 
 /** Advances the shutdown of one host by one step. */
-export function shutHostDown(edit: OutageEdit, name: string): void {
+export function shutHostDown(edit: OutageEditor, name: string): void {
   const host = edit.outage.hosts[name]
   switch (host?.step) {
     case 'preparing':
@@ -37,54 +43,54 @@ export function shutHostDown(edit: OutageEdit, name: string): void {
     case 'off':
       return watchAlive(edit, host)
     case 'not-off':
-      return watchLate(edit, host)
+      return watchOverdueShutdown(edit, host)
   }
 }
 
 /** Reports whether the shutdown may continue. It stops if mains returns before the stage is committed. */
-function mayGoOn(edit: OutageEdit, host: HostProgress): boolean {
-  return edit.outage.stages[host.stage]?.committedAt !== undefined || isCarried(edit, host)
+function mayContinue(edit: OutageEditor, host: HostProgress): boolean {
+  return edit.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(edit, host)
 }
 
-function turnBack(edit: OutageEdit, host: HostProgress): void {
+function cancelShutdown(edit: OutageEditor, host: HostProgress): void {
   edit.setHost(host.host, { step: 'running', since: edit.now, ready: undefined })
 }
 
-function standing(edit: OutageEdit, host: HostProgress): Standing {
+function currentShutdownValidity(edit: OutageEditor, host: HostProgress): ShutdownValidity {
   const { begunAt, batteryHeardAt } = edit.outage.stages[host.stage] ?? {}
   // The host may already have been booting when its stage began. One that has accepted the command is shutting down
   // anyway.
   const decidedAt = host.ask.taken === true ? begunAt : (batteryHeardAt ?? begunAt)
-  return standingOf(edit, host, decidedAt ?? host.since)
+  return shutdownValidityOf(edit, host, decidedAt ?? host.since)
 }
 
 /**
  * Reports whether to suspend a host's shutdown, because the battery may have run out during the stage and the host may
  * have rebooted.
  */
-function isHeldByBlackout(edit: OutageEdit, host: HostProgress): boolean {
-  const stands = standing(edit, host)
+function isHeldByBlackout(edit: OutageEditor, host: HostProgress): boolean {
+  const stands = currentShutdownValidity(edit, host)
   if (stands === 'applies') return false
   if (stands === 'booted') noteBooted(edit, host)
   else if (isVerifiedOff(edit.state, host.host, edit.now)) noteOff(edit, host)
   // The plan does not wait for an unresponsive UPS, because that would delay the later stages.
-  else if (isCarried(edit, host) || hasWaitedForUptime(edit, host)) turnBack(edit, host)
-  else look(edit, host.host)
+  else if (isShutdownWarranted(edit, host) || hasWaitedForUptime(edit, host)) cancelShutdown(edit, host)
+  else probeHostNow(edit, host.host)
   return true
 }
 
 /** Leaves a rebooted host running. Its guests that did not start with it are still started when mains is stable. */
-function noteBooted(edit: OutageEdit, host: HostProgress): void {
+function noteBooted(edit: OutageEditor, host: HostProgress): void {
   edit.setHost(host.host, { step: 'running', since: edit.now, onAt: edit.now, ready: undefined, ask: NO_ATTEMPT })
   const sentence = `${host.host} has booted since its stage began and is no longer on battery, so it is left running.`
   edit.report('power-node-back', sentence, { host: host.host })
 }
 
-function prepare(edit: OutageEdit, host: HostProgress): void {
-  if (!mayGoOn(edit, host)) return turnBack(edit, host)
+function prepare(edit: OutageEditor, host: HostProgress): void {
+  if (!mayContinue(edit, host)) return cancelShutdown(edit, host)
   if (isHeldByBlackout(edit, host)) return
   if (isSiteAwaited(edit, host)) return
-  const ha = quietHa(edit, host.cluster)
+  const ha = releaseHaWatchdogs(edit, host.cluster)
   if (ha === 'wait') return
   if ((ha === 'refused' || ha === 'holding') && isDeferred(edit, host, ha)) return
   if (ha === 'quiet' && edit.outage.stages[host.stage]?.deferred !== undefined) {
@@ -102,7 +108,7 @@ function prepare(edit: OutageEdit, host: HostProgress): void {
  * Reports whether to wait for the first cluster report after a start. Without it, the plan would not know which guests
  * to restart, and the remaining nodes might fence themselves.
  */
-function isSiteAwaited(edit: OutageEdit, host: HostProgress): boolean {
+function isSiteAwaited(edit: OutageEditor, host: HostProgress): boolean {
   const { cluster, since } = host
   // The list of configured clusters also arrives shortly after a start, but a cluster that was sent an HA action is
   // certainly configured.
@@ -118,19 +124,23 @@ function isSiteAwaited(edit: OutageEdit, host: HostProgress): boolean {
  * Reports whether these nodes must wait, because the others would lose quorum and fence themselves while HA holds the
  * watchdogs. They then shut down together with the rest of the cluster.
  */
-function isDeferred(edit: OutageEdit, host: HostProgress, ha: Extract<HaStand, 'holding' | 'refused'>): boolean {
+function isDeferred(
+  edit: OutageEditor,
+  host: HostProgress,
+  ha: Extract<HaReleaseState, 'holding' | 'refused'>,
+): boolean {
   const rest = edit.hosts().filter(({ cluster, step }) => cluster === host.cluster && step !== 'off')
   const going = rest.filter((one) => !isIdle(one))
   if (!costsQuorum(edit, host.cluster, going)) return false
   const allGo = rest.every((one) => one.step !== 'running' || one.stage < 0)
-  if (allGo && (ha === 'refused' || !staysAnybody(edit, host.cluster) || cannotWait(edit, host))) return false
+  if (allGo && (ha === 'refused' || !hasNodeStayingUp(edit, host.cluster) || cannotWait(edit, host))) return false
   const stage = edit.outage.stages[host.stage]
   if (stage !== undefined && stage.deferred === undefined) {
     const without = `without ${list(going.map((one) => one.host))} the rest would lose quorum and fence itself`
     const sentence =
       ha === 'refused'
         ? `Stage ${stage.name} waits for the last one: HA in cluster ${host.cluster} stays armed, and ${without}.`
-        : `Stage ${stage.name} waits up to ${spell(lrmsLeftMs(edit, host.cluster))} for every LRM in cluster ${host.cluster} to release its watchdog, or until the last stage: ${without}.`
+        : `Stage ${stage.name} waits up to ${durationText(lrmsLeftMs(edit, host.cluster))} for every LRM in cluster ${host.cluster} to release its watchdog, or until the last stage: ${without}.`
     edit.setStage(host.stage, { deferred: sentence })
     edit.report('power-stage-deferred', sentence)
   }
@@ -141,7 +151,7 @@ function isDeferred(edit: OutageEdit, host: HostProgress, ha: Extract<HaStand, '
  * Reports whether any node stays up, because it has another power source or no stage. Such a node must not be made to
  * fence itself.
  */
-function staysAnybody(edit: OutageEdit, cluster: string): boolean {
+function hasNodeStayingUp(edit: OutageEditor, cluster: string): boolean {
   const going = new Set(edit.hosts().flatMap(({ stage, host }) => (stage >= 0 ? [host] : [])))
   return (
     edit.site(cluster)?.nodes.some(({ host, online }) => online && (host === undefined || !going.has(host))) === true
@@ -149,17 +159,17 @@ function staysAnybody(edit: OutageEdit, cluster: string): boolean {
 }
 
 /** Reports whether waiting longer would leave too little battery for an orderly shutdown. */
-function cannotWait({ state, policy, outage, now }: OutageEdit, host: HostProgress): boolean {
+function cannotWait({ state, policy, outage, now }: OutageEditor, host: HostProgress): boolean {
   return isOutOfBudget({ state, policy, outage, host, now }, host.stage)
 }
 
-function lrmsLeftMs(edit: OutageEdit, name: string): number {
+function lrmsLeftMs(edit: OutageEditor, name: string): number {
   const { haFollowedAt } = edit.cluster(name)
   return Math.max(0, LRM_IDLE_MS - (haFollowedAt === undefined ? 0 : elapsedMs(haFollowedAt, edit.now)))
 }
 
-function emptyHost(edit: OutageEdit, host: HostProgress): void {
-  if (!mayGoOn(edit, host)) return turnBack(edit, host)
+function emptyHost(edit: OutageEditor, host: HostProgress): void {
+  if (!mayContinue(edit, host)) return cancelShutdown(edit, host)
   if (isHeldByBlackout(edit, host) || isSiteAwaited(edit, host)) return
   collectGuests(edit, host)
   if (!stopGuests(edit, host)) return
@@ -174,17 +184,19 @@ function emptyHost(edit: OutageEdit, host: HostProgress): void {
     ready: undefined,
     ask: NO_ATTEMPT,
   })
-  edit.report('power-node-shutting-down', `${host.host} is shutting down${withWhat(edit, host)}.`, { host: host.host })
+  edit.report('power-node-shutting-down', `${host.host} is shutting down${describeGuestOutcome(edit, host)}.`, {
+    host: host.host,
+  })
   shutHostDown(edit, host.host)
 }
 
 /** dpkg may finish while the battery allows. Once mains is back, only the deadlines of the update end the wait. */
-function awaitsUpgrade(edit: OutageEdit, host: HostProgress): boolean {
+function awaitsUpgrade(edit: OutageEditor, host: HostProgress): boolean {
   const run = installingOn(edit.state, host.host)
-  return run !== undefined && !cannotWait(edit, host) && (isCarried(edit, host) || !hasStopped(run))
+  return run !== undefined && !cannotWait(edit, host) && (isShutdownWarranted(edit, host) || !hasStopped(run))
 }
 
-function withWhat(edit: OutageEdit, { host }: HostProgress): string {
+function describeGuestOutcome(edit: OutageEditor, { host }: HostProgress): string {
   const guests = edit.guestsOn(host)
   const left = guests.filter(({ step }) => step === 'left').map(({ name }) => name)
   if (left.length > 0) return `, and ${list(left)} with it`
@@ -195,8 +207,10 @@ function withWhat(edit: OutageEdit, { host }: HostProgress): string {
  * Commits the stage, which then completes even if mains returns. If nodes shut down together, all their stages are
  * committed.
  */
-function commit(edit: OutageEdit, host: HostProgress): void {
-  const stages = goesTogether(edit, host) ? restOf(edit, host).map(({ stage }) => stage) : [host.stage]
+function commit(edit: OutageEditor, host: HostProgress): void {
+  const stages = mustShutDownTogether(edit, host)
+    ? hostsStillToShutDown(edit, host).map(({ stage }) => stage)
+    : [host.stage]
   for (const stage of new Set(stages)) {
     if (edit.outage.stages[stage]?.committedAt === undefined) edit.setStage(stage, { committedAt: edit.now })
   }
@@ -207,7 +221,7 @@ function commit(edit: OutageEdit, host: HostProgress): void {
  * Reports whether the nodes must shut down all at once, because HA holds the watchdogs and the remaining nodes would
  * fence themselves.
  */
-function goesTogether(edit: OutageEdit, host: HostProgress): boolean {
+function mustShutDownTogether(edit: OutageEditor, host: HostProgress): boolean {
   const { ha } = edit.cluster(host.cluster)
   if (ha === 'quiet' || ha === 'free') return false
   const going = edit.hosts().filter((one) => one.cluster === host.cluster && !isIdle(one) && one.step !== 'off')
@@ -215,47 +229,47 @@ function goesTogether(edit: OutageEdit, host: HostProgress): boolean {
 }
 
 /** Returns the hosts of the same cluster that still have to shut down. */
-function restOf(edit: OutageEdit, { cluster }: HostProgress): readonly HostProgress[] {
-  return edit.hosts().filter((one) => one.cluster === cluster && one.stage >= 0 && !isSettled(one))
+function hostsStillToShutDown(edit: OutageEditor, { cluster }: HostProgress): readonly HostProgress[] {
+  return edit.hosts().filter((one) => one.cluster === cluster && one.stage >= 0 && !isShutdownOver(one))
 }
 
 /**
  * Reports whether it is a host's turn to shut down. Hosts go in stage order, with the watchdog's host last, unless the
  * battery is about to run out.
  */
-function isTurnOf(edit: OutageEdit, host: HostProgress): boolean {
-  if (goesTogether(edit, host)) {
-    return restOf(edit, host).every(({ ready, step }) => ready === true || step === 'shutting-down')
+function isTurnOf(edit: OutageEditor, host: HostProgress): boolean {
+  if (mustShutDownTogether(edit, host)) {
+    return hostsStillToShutDown(edit, host).every(({ ready, step }) => ready === true || step === 'shutting-down')
   }
   const before = edit.hosts().filter(({ stage }) => stage >= 0 && stage < host.stage)
-  const isFirst = before.every((one) => isSettled(one) || isIdle(one) || runsWatchdog(edit.state, one))
+  const isFirst = before.every((one) => isShutdownOver(one) || isIdle(one) || runsWatchdog(edit.state, one))
   return (isFirst && (!runsWatchdog(edit.state, host) || isLastLeft(edit, host))) || isOutOfTime(edit, host)
 }
 
-function isOutOfTime(edit: OutageEdit, host: HostProgress): boolean {
+function isOutOfTime(edit: OutageEditor, host: HostProgress): boolean {
   const { state, policy, outage, now } = edit
-  if (hurryOf(state, policy, outage, host.fed, now) === undefined) return false
+  if (urgencyOf(state, policy, outage, host.fed, now) === undefined) return false
   const runtimeMs = batteryOf(state, policy, outage, host.fed, now)?.runtimeMs
-  return runtimeMs !== undefined && runtimeMs < (learnedMs(state, learnedNode(host.host)) ?? policy.nodeDownMs)
+  return runtimeMs !== undefined && runtimeMs < (measuredMs(state, nodeDurationKey(host.host)) ?? policy.nodeDownMs)
 }
 
 /** Reports whether all other hosts that have to shut down have done so. */
-function isLastLeft(edit: OutageEdit, own: HostProgress): boolean {
+function isLastLeft(edit: OutageEditor, own: HostProgress): boolean {
   return edit
     .hosts()
     .filter(({ host, stage }) => host !== own.host && stage >= 0)
     .every(
       (one) =>
-        isSettled(one) ||
-        (isIdle(one) && !isCarried(edit, one)) ||
+        isShutdownOver(one) ||
+        (isIdle(one) && !isShutdownWarranted(edit, one)) ||
         (runsWatchdog(edit.state, one) && one.host > own.host),
     )
 }
 
-function watchOff(edit: OutageEdit, host: HostProgress): void {
+function watchOff(edit: OutageEditor, host: HostProgress): void {
   if (isVerifiedOff(edit.state, host.host, edit.now)) return noteOff(edit, host)
   const from = host.shutdownAt ?? host.since
-  const stands = standing(edit, host)
+  const stands = currentShutdownValidity(edit, host)
   if (stands === 'booted') return noteBooted(edit, host)
   const { nodeDeadlineMs } = edit.policy
   const leftMs = nodeDeadlineMs - elapsedMs(from, edit.now)
@@ -265,25 +279,26 @@ function watchOff(edit: OutageEdit, host: HostProgress): void {
     return noteNotOff(edit, host, from)
   }
   orderShutdown(edit, host)
-  look(edit, host.host)
+  probeHostNow(edit, host.host)
 }
 
-function noteOff(edit: OutageEdit, host: HostProgress): void {
+function noteOff(edit: OutageEditor, host: HostProgress): void {
   edit.setHost(host.host, { step: 'off', since: edit.now, offAt: edit.now, ask: NO_ATTEMPT })
   const from = host.shutdownAt
   const tookMs = from === undefined ? undefined : elapsedMs(from, edit.now)
-  if (tookMs !== undefined && host.step === 'shutting-down') learn(edit.draft, learnedNode(host.host), tookMs)
-  const after = tookMs === undefined ? '' : ` ${spell(tookMs)} after the shutdown command`
+  if (tookMs !== undefined && host.step === 'shutting-down')
+    recordDuration(edit.draft, nodeDurationKey(host.host), tookMs)
+  const after = tookMs === undefined ? '' : ` ${durationText(tookMs)} after the shutdown command`
   edit.report('power-node-off', `${host.host} is verified off${after}.`, { host: host.host })
 }
 
-function noteNotOff(edit: OutageEdit, host: HostProgress, from: At): void {
+function noteNotOff(edit: OutageEditor, host: HostProgress, from: At): void {
   edit.setHost(host.host, { step: 'not-off', since: edit.now })
-  const why = host.ask.lastError === undefined ? '' : ` The command failed: ${clause(host.ask.lastError)}.`
+  const why = host.ask.lastError === undefined ? '' : ` The command failed: ${asClause(host.ask.lastError)}.`
   const way = host.fed.shutdownBy.length === 0 ? ' No way to shut it down is configured.' : why
   edit.report(
     'power-node-not-off',
-    `${host.host} is not off ${spell(elapsedMs(from, edit.now))} after the shutdown command. The plan continues without it; the command is repeated while the battery lasts.${way}`,
+    `${host.host} is not off ${durationText(elapsedMs(from, edit.now))} after the shutdown command. The plan continues without it; the command is repeated while the battery lasts.${way}`,
     { host: host.host },
   )
 }
@@ -292,20 +307,20 @@ function noteNotOff(edit: OutageEdit, host: HostProgress, from: At): void {
  * Sends the shutdown command. An accepted command is repeated only while on battery, so that a rebooted host is not
  * shut down again.
  */
-function orderShutdown(edit: OutageEdit, host: HostProgress): void {
+function orderShutdown(edit: OutageEditor, host: HostProgress): void {
   const { ask, fed } = host
   const ways = fed.shutdownBy
   if (ways.length === 0 || !mayRetry(edit.draft, ask)) return
-  if (standing(edit, host) !== 'applies' || mayBeBooting(edit, host)) return
+  if (currentShutdownValidity(edit, host) !== 'applies' || mayBeBooting(edit, host)) return
   const isAgain = ask.taken === true || ask.attempts > 0
-  if (isAgain && !isCarried(edit, host) && (ask.taken === true || !isSameBoot(host, edit.now))) return
-  const by = ways[Math.floor(ask.attempts / TRIES_BY_WAY) % ways.length] ?? 'api'
+  if (isAgain && !isShutdownWarranted(edit, host) && (ask.taken === true || !isSameBoot(host, edit.now))) return
+  const by = ways[Math.floor(ask.attempts / TRIES_PER_METHOD) % ways.length] ?? 'api'
   const work = { do: 'shutdown-node', cluster: host.cluster, node: host.node, host: host.host, by } as const
   edit.setHost(host.host, { ask: sendPlanAction(edit.draft, ask, work, SHUTDOWN_LIMIT_MS) })
 }
 
-function isCarried({ state, policy, outage, now }: OutageEdit, host: HostProgress): boolean {
-  return isToGo(state, policy, outage, host.fed, now)
+function isShutdownWarranted({ state, policy, outage, now }: OutageEditor, host: HostProgress): boolean {
+  return mayShutDown(state, policy, outage, host.fed, now)
 }
 
 function isSameBoot({ shutdownAt }: HostProgress, now: At): boolean {
@@ -313,7 +328,7 @@ function isSameBoot({ shutdownAt }: HostProgress, now: At): boolean {
 }
 
 /** Shuts a host down again if a person or its firmware has started it while it is still on battery. */
-function watchAlive(edit: OutageEdit, host: HostProgress): void {
+function watchAlive(edit: OutageEditor, host: HostProgress): void {
   const { offAt } = host
   const { state, policy, outage, now } = edit
   if (offAt === undefined || batteryOf(state, policy, outage, host.fed, now) === undefined) return
@@ -328,9 +343,9 @@ function watchAlive(edit: OutageEdit, host: HostProgress): void {
   if (isDue && host.stage >= 0) edit.setStage(host.stage, { finishedAt: undefined })
 }
 
-function watchLate(edit: OutageEdit, host: HostProgress): void {
+function watchOverdueShutdown(edit: OutageEditor, host: HostProgress): void {
   if (isVerifiedOff(edit.state, host.host, edit.now)) return noteOff(edit, host)
-  if (!isCarried(edit, host)) return
-  if (livedSince(edit.state, host.host, host.since)) orderShutdown(edit, host)
-  look(edit, host.host)
+  if (!isShutdownWarranted(edit, host)) return
+  if (hasRepliedSince(edit.state, host.host, host.since)) orderShutdown(edit, host)
+  probeHostNow(edit, host.host)
 }

@@ -4,7 +4,7 @@ import { feedsOf, roundOf } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import type { PeersView, State } from '../../state/types.ts'
 import { type At, elapsedMs, later } from '../../time.ts'
-import type { OutageEdit } from '../outage-edit.ts'
+import type { OutageEditor } from '../outage-edit.ts'
 
 /** A host must be unresponsive for at least this long, because its network stack drops packets during shutdown. */
 const OFF_PROOF_MS = 15_000
@@ -13,7 +13,7 @@ const FRESH_MS = 45_000
 /** The maximum wait for a meter reading taken after the host's last reply. */
 const METER_WAIT_MS = 90_000
 
-const LOOK_EVERY_MS = 5_000
+const PROBE_INTERVAL_MS = 5_000
 
 /** Returns when the host last replied to a probe or an uptime query, as far as this process knows. */
 export function lastLifeAt(state: State, host: string): At | undefined {
@@ -34,7 +34,7 @@ function peersOf(state: State, host: string): PeersView | undefined {
 }
 
 /** Reports whether the host has replied after `since`. */
-export function livedSince(state: State, host: string, since: At): boolean {
+export function hasRepliedSince(state: State, host: string, since: At): boolean {
   const life = lastLifeAt(state, host)
   return life !== undefined && elapsedMs(since, life) > 0
 }
@@ -53,7 +53,7 @@ export function isVerifiedOff(state: State, host: string, now: At): boolean {
   if (refs.length > 0 && isCut) return true
   if (isMember(state, host, now) || isRebooting(state, host, now)) return false
   const probes = policy.channels.filter(({ proves }) => proves !== 'none')
-  const watts = wattsOf(state, policy.name, readings, now)
+  const watts = classifyPowerDraw(state, policy.name, readings, now)
   if (probes.length === 0) return watts === 'idle'
   return isNotResponding(state, policy, probes, now) && watts !== 'draws' && watts !== 'wait'
 }
@@ -78,9 +78,9 @@ function isRebooting(state: State, host: string, now: At): boolean {
 }
 
 /** Reports whether the host's meters show only standby power. Returns false if it has no meter. */
-export function drawsNothing(state: State, host: string, now: At): boolean {
+export function drawsOnlyStandby(state: State, host: string, now: At): boolean {
   const policy = state.policy.hosts.find(({ name }) => name === host)
-  return policy !== undefined && wattsOf(state, host, metersOf(state, refsOf(policy)), now) === 'idle'
+  return policy !== undefined && classifyPowerDraw(state, host, metersOf(state, refsOf(policy)), now) === 'idle'
 }
 
 function isNotResponding(state: State, policy: HostPolicy, probes: HostPolicy['channels'], now: At): boolean {
@@ -96,10 +96,10 @@ function isNotResponding(state: State, policy: HostPolicy, probes: HostPolicy['c
   })
 }
 
-type Draws = 'idle' | 'draws' | 'wait' | 'unknown'
+type PowerDraw = 'idle' | 'draws' | 'wait' | 'unknown'
 
 /** Classifies the host's power draw since its last reply. Returns `wait` if a newer reading is still expected. */
-function wattsOf(state: State, host: string, readings: readonly Reading[], now: At): Draws {
+function classifyPowerDraw(state: State, host: string, readings: readonly Reading[], now: At): PowerDraw {
   const metered = readings.filter(({ watts }) => watts !== undefined)
   if (metered.length === 0 || state.policy.standbyWatts === 0) return 'unknown'
   const life = lastLifeAt(state, host)
@@ -133,12 +133,12 @@ function refsOf(policy: HostPolicy): readonly DeviceRef[] {
 }
 
 /** Probes the host outside the regular rounds, so that detecting a shutdown does not take three rounds. */
-export function look(edit: OutageEdit, name: string): void {
+export function probeHostNow(edit: OutageEditor, name: string): void {
   const host = edit.outage.hosts[name]
   if (host === undefined) return
-  const next = host.lookedAt === undefined ? edit.now : later(host.lookedAt, LOOK_EVERY_MS)
+  const next = host.lookedAt === undefined ? edit.now : later(host.lookedAt, PROBE_INTERVAL_MS)
   if (!edit.draft.hasReached(next) && host.lookedAt?.bootId === edit.now.bootId) return
   edit.draft.effect({ kind: 'probe', hosts: [name] })
   edit.setHost(name, { lookedAt: edit.now })
-  edit.draft.wakeIn(LOOK_EVERY_MS)
+  edit.draft.wakeIn(PROBE_INTERVAL_MS)
 }

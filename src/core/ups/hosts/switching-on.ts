@@ -8,19 +8,19 @@ import type { HostPolicy } from '../../state/policy.ts'
 import type { State } from '../../state/types.ts'
 import { type At, elapsedMs } from '../../time.ts'
 import { loadPercentOf } from '../battery/load.ts'
-import type { OutageEdit } from '../outage-edit.ts'
+import type { OutageEditor } from '../outage-edit.ts'
 
 /**
  * The gap between starting two machines on one UPS. Power supplies draw an inrush current, and disks draw three times
  * their normal power while spinning up. If the UPS does not report its load, the gap covers a whole POST with all fans
  * running.
  */
-const APART_MS = 15_000
-const BLIND_APART_MS = 60_000
+const START_GAP_MS = 15_000
+const UNMETERED_START_GAP_MS = 60_000
 /** A machine's power draw while booting, relative to its draw before the failure. */
 const BOOT_RATIO = 1.5
 const FULL_PERCENT = 85
-const LOOK_AGAIN_MS = 15_000
+const RECHECK_MS = 15_000
 const WAIT_FOR_TURN_MS = 5_000
 /**
  * The extra delay per earlier attempt, so that hosts with fewer attempts go first. A host that was already tried may
@@ -36,24 +36,24 @@ const EMPTY_PERCENT = 5
  * Returns how long until the host's UPSes can take another start, or 0 if they can now. Booting hosts show in the load.
  * This applies to every attempt, because any packet may be the one that starts the host.
  */
-export function untilCarriedMs(edit: OutageEdit, host: HostProgress): number {
-  return Math.max(0, ...host.fed.units.map((unit) => untilCarriedByMs(edit, host, unit)))
+export function untilUpsCanStartMs(edit: OutageEditor, host: HostProgress): number {
+  return Math.max(0, ...host.fed.units.map((unit) => untilUnitCanStartMs(edit, host, unit)))
 }
 
-function untilCarriedByMs(edit: OutageEdit, host: HostProgress, unit: string): number {
+function untilUnitCanStartMs(edit: OutageEditor, host: HostProgress, unit: string): number {
   const { fed = 1, started = [] } = startsIn(edit.outage.hosts).get(unit) ?? {}
   const others = started.filter((one) => one.host !== host.host)
   const load = loadPercentOf(edit.state, edit.policy, unit, edit.now)
   // The outlet only delivers power again after its off time.
   const pauseMs = host.fed.startBy[host.way ?? 0] === 'outlet' ? edit.policy.outletHoldMs : 0
-  const apartMs = Math.max(...others.map((one) => untilApartMs(edit, one, load))) - pauseMs
+  const apartMs = Math.max(...others.map((one) => remainingGapMs(edit, one, load))) - pauseMs
   const waitMs = apartMs + host.ask.attempts * YIELD_MS
   if (waitMs > 0) return waitMs
   if (load === undefined) return 0
   // The UPS powered all of these hosts before, so a host that is the only one booting is never refused.
   const isAnyBooting = others.some(isTried)
   const takes = host.takesPercent ?? FULL_PERCENT / fed
-  return isAnyBooting && load + BOOT_RATIO * takes > FULL_PERCENT ? LOOK_AGAIN_MS : 0
+  return isAnyBooting && load + BOOT_RATIO * takes > FULL_PERCENT ? RECHECK_MS : 0
 }
 
 type Starts = { readonly fed: number; readonly started: readonly HostProgress[] }
@@ -91,16 +91,16 @@ function isLater({ switchedOnAt }: HostProgress, than: HostProgress | undefined)
  * Returns the remaining gap after this host's start, which is negative once it has passed. A host that is up has
  * finished its POST.
  */
-function untilApartMs(edit: OutageEdit, one: HostProgress, load: number | undefined): number {
+function remainingGapMs(edit: OutageEditor, one: HostProgress, load: number | undefined): number {
   const at = switchedOnAt(edit, one)
   if (at === undefined) return Number.NEGATIVE_INFINITY
-  return (load === undefined && !isIdle(one) ? BLIND_APART_MS : APART_MS) - elapsedMs(at, edit.now)
+  return (load === undefined && !isIdle(one) ? UNMETERED_START_GAP_MS : START_GAP_MS) - elapsedMs(at, edit.now)
 }
 
 /**
  * Returns the latest time at which the plan may have switched the host on. A start that is in progress counts as now.
  */
-function switchedOnAt({ state, now }: OutageEdit, one: HostProgress): At | undefined {
+function switchedOnAt({ state, now }: OutageEditor, one: HostProgress): At | undefined {
   const cycle = cycleOf(state, one.host)
   const poweredAt = cycle === undefined ? undefined : powerSentAt(cycle)
   if (poweredAt !== undefined) return poweredAt
@@ -145,7 +145,7 @@ export function wokenAt({ fed, ask }: HostProgress, now: At): At {
  * outlet is noticed. A host that is already off loses nothing, so it only waits until the previous host has power
  * again.
  */
-export function untilTurnMs({ state, now }: OutageEdit, host: HostProgress, policy: HostPolicy | undefined): number {
+export function untilTurnMs({ state, now }: OutageEditor, host: HostProgress, policy: HostPolicy | undefined): number {
   const isOff = host.offAt !== undefined
   const refs = policy?.levels.flat() ?? []
   const cycles = Object.values(state.intents).filter(({ kind }) => kind === 'cycle')
@@ -160,7 +160,7 @@ export function untilTurnMs({ state, now }: OutageEdit, host: HostProgress, poli
 }
 
 /** Reports whether the host has had power ever since its shutdown, in which case its firmware will not start it. */
-export function keptPower({ state, outage }: OutageEdit, { offAt, fed }: HostProgress): boolean {
+export function keptPower({ state, outage }: OutageEditor, { offAt, fed }: HostProgress): boolean {
   const isKept = (name: string): boolean => {
     const part = outage.units[name]
     const row = state.upsUnits[name]

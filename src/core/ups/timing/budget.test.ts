@@ -5,8 +5,8 @@ import { haTwo, MINUTE, night } from '../../../../test/sim/power/story.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { Draft } from '../../state/draft.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
-import { budgetOf, needOf } from './budget.ts'
-import { learn, learnedNode } from './learned.ts'
+import { budgetOf, shutdownEstimateOf } from './budget.ts'
+import { nodeDurationKey, recordDuration } from './learned.ts'
 
 const needMs = (batteryS: number, haWay: 'disarm' | 'ignore', more: Partial<NightOptions> = {}) => {
   const { state, policy } = night({ world: { ...haTwo, batteryS, haWay }, ...more })
@@ -26,7 +26,8 @@ it('a battery that cannot cover the LRM wait is not too small, because the nodes
 
 it('estimates cached for one cluster report are freed when the next poll replaces it', async () => {
   const { state, policy } = night({ world: haTwo })
-  const report = () => needOf({ ...state, powerSites: { ...state.powerSites } }, policy.ups, policy.ups.hosts[0])
+  const report = () =>
+    shutdownEstimateOf({ ...state, powerSites: { ...state.powerSites } }, policy.ups, policy.ups.hosts[0])
   const first = new WeakRef(report())
   report()
   await new Promise(setImmediate)
@@ -39,8 +40,8 @@ it('a measured duration takes effect at once, even the second time in one decisi
   const { state, policy } = night({ world: haTwo })
   const draft = new Draft(state, state.roundNow.now.at)
   const after = (ms: number) => {
-    learn(draft, learnedNode('pve1'), ms)
-    return needOf(draft.state, policy.ups, policy.ups.hosts[0]).nodeMs
+    recordDuration(draft, nodeDurationKey('pve1'), ms)
+    return shutdownEstimateOf(draft.state, policy.ups, policy.ups.hosts[0]).nodeMs
   }
   expect(after(MINUTE)).toBeLessThan(after(2 * MINUTE))
 })

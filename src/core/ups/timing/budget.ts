@@ -2,13 +2,13 @@ import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { derived, memoized } from '../../state/derived.ts'
 import type { PowerSite, SiteNode } from '../../state/features/ups-site.ts'
 import type { State } from '../../state/types.ts'
-import type { FedHost, StagePolicy, UpsPolicy } from '../../state/ups-policy.ts'
-import { guestOrders, runningOn } from '../guests/progress.ts'
+import type { StagePolicy, UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
+import { groupByShutdownOrder, runningGuestsOfHost } from '../guests/progress.ts'
 import { votesWithout } from '../ha/quorum.ts'
-import { learnedGuest, learnedMs, learnedNode } from './learned.ts'
+import { guestDurationKey, measuredMs, nodeDurationKey } from './learned.ts'
 
 /** The time allowed for disarming HA and setting the Ceph flag. */
-export const HA_NEED_MS = 30_000
+export const HA_RELEASE_MS = 30_000
 
 export type Budget = {
   /**
@@ -30,17 +30,19 @@ export function budgetOf(state: State, policy: UpsPolicy, unit: string): Budget 
   const fed = policy.hosts.filter(({ units }) => units.includes(unit))
   let needMs = 0
   for (const { hosts } of policy.stages) {
-    needMs += stageNeedMs(fed.filter(({ host }) => hosts.includes(host)).map((one) => needOf(state, policy, one)))
+    needMs += stageDurationMs(
+      fed.filter(({ host }) => hosts.includes(host)).map((one) => shutdownEstimateOf(state, policy, one)),
+    )
   }
   if (needMs === 0) return undefined
-  needMs += HA_NEED_MS
+  needMs += HA_RELEASE_MS
   const runtimeMs = state.upsNow[unit]?.heard?.runtimeMs
   const waitMs = Math.max(0, ...sitesOn(state, fed).flatMap((site) => waitsOf(site, policy)))
   if (runtimeMs === undefined || runtimeMs >= needMs + waitMs + policy.marginMs) needMs += waitMs
   return runtimeMs === undefined ? { needMs } : { needMs, runtimeMs, marginMs: runtimeMs - needMs - policy.marginMs }
 }
 
-function sitesOn({ powerSites }: State, fed: readonly FedHost[]): readonly PowerSite[] {
+function sitesOn({ powerSites }: State, fed: readonly UpsHostPolicy[]): readonly PowerSite[] {
   return Object.values(powerSites).filter(({ nodes }) => nodes.some(({ host }) => fed.some((one) => one.host === host)))
 }
 
@@ -64,7 +66,7 @@ export function lrmWaitMs(site: PowerSite | undefined, stages: readonly StagePol
   return isLeft && (votes === undefined || votes.left < votes.needed) ? LRM_IDLE_MS : 0
 }
 
-export type HostNeed = {
+export type ShutdownEstimate = {
   readonly host: string
   readonly guests: number
   readonly guestsMs: number
@@ -74,28 +76,28 @@ export type HostNeed = {
 }
 
 /** Returns how long it takes to shut down a host's guests, group by group, and then the host itself. */
-export function needOf(state: State, policy: UpsPolicy, fed: FedHost): HostNeed {
-  const known = needsIn(state.powerSites)(versionOf(state.learnedTimes))(policy)
-  const need = known.get(fed.host) ?? reckoned(state, policy, fed)
+export function shutdownEstimateOf(state: State, policy: UpsPolicy, fed: UpsHostPolicy): ShutdownEstimate {
+  const known = estimateCache(state.powerSites)(versionOf(state.learnedTimes))(policy)
+  const need = known.get(fed.host) ?? computeEstimate(state, policy, fed)
   known.set(fed.host, need)
   return need
 }
 
 /** The estimates are cached, because each host needs those of all hosts that share its UPS. */
-const needsIn = derived((_sites: State['powerSites']) =>
-  memoized((_version: object) => memoized((_policy: UpsPolicy) => new Map<string, HostNeed>())),
+const estimateCache = derived((_sites: State['powerSites']) =>
+  memoized((_version: object) => memoized((_policy: UpsPolicy) => new Map<string, ShutdownEstimate>())),
 )
 /** Returns a cache key that changes whenever the measured times do, even within one decision. */
 const versionOf = derived((_learned: State['learnedTimes']) => ({}))
 
-function reckoned(state: State, policy: UpsPolicy, fed: FedHost): HostNeed {
-  const guests = runningOn(state, fed.host)
+function computeEstimate(state: State, policy: UpsPolicy, fed: UpsHostPolicy): ShutdownEstimate {
+  const guests = runningGuestsOfHost(state, fed.host)
   let learned = true
   let guestsMs = 0
-  for (const group of guestOrders(guests.map(({ guest }) => guest))) {
+  for (const group of groupByShutdownOrder(guests.map(({ guest }) => guest))) {
     const times = group.map(({ guest, downMs }) => {
       const cluster = guests.find((each) => each.guest.guest === guest)?.cluster ?? ''
-      const took = learnedMs(state, learnedGuest(cluster, guest))
+      const took = measuredMs(state, guestDurationKey(cluster, guest))
       if (took === undefined) learned = false
       return took ?? downMs ?? policy.guestDownMs
     })
@@ -104,7 +106,7 @@ function reckoned(state: State, policy: UpsPolicy, fed: FedHost): HostNeed {
   // A locked guest does not delay the others, but gets its full timeout.
   const locked = guests.filter(({ guest }) => guest.locked).map(({ guest }) => guest.downMs ?? policy.guestDownMs)
   guestsMs = Math.max(guestsMs, ...locked)
-  const node = learnedMs(state, learnedNode(fed.host))
+  const node = measuredMs(state, nodeDurationKey(fed.host))
   if (node === undefined) learned = false
   return {
     host: fed.host,
@@ -116,6 +118,6 @@ function reckoned(state: State, policy: UpsPolicy, fed: FedHost): HostNeed {
 }
 
 /** Returns the duration of one stage, whose hosts shut down in parallel. */
-export function stageNeedMs(needs: readonly HostNeed[]): number {
+export function stageDurationMs(needs: readonly ShutdownEstimate[]): number {
   return Math.max(0, ...needs.map(({ guestsMs, nodeMs }) => guestsMs + nodeMs))
 }

@@ -1,23 +1,23 @@
-import { spell } from '../../phrase.ts'
+import { durationText } from '../../phrase.ts'
 import type { HostProgress, PowerOutage, StageProgress } from '../../state/features/ups.ts'
 import type { State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
 import { type At, elapsedMs } from '../../time.ts'
-import { type Battery, batteryOf, hurryOf } from '../battery/runtime.ts'
-import { HA_NEED_MS, lrmWaitMs, needOf, stageNeedMs } from './budget.ts'
+import { type Battery, batteryOf, urgencyOf } from '../battery/runtime.ts'
+import { HA_RELEASE_MS, lrmWaitMs, shutdownEstimateOf, stageDurationMs } from './budget.ts'
 
 /**
  * The minimum width of the runtime range in which a stage begins early, because the runtime that a UPS reports jumps.
  */
 const MIN_BAND_MS = 2 * 60_000
 
-export type Due = {
+export type DueReason = {
   readonly because: 'time' | 'charge' | 'runtime' | 'budget' | 'low-battery' | 'forced-shutdown'
   readonly sentence: string
 }
 
 /** The inputs for deciding whether a stage is due for one host on battery. */
-export type DueQuestion = {
+export type StageDueInput = {
   readonly state: State
   readonly policy: UpsPolicy
   readonly outage: PowerOutage
@@ -26,50 +26,50 @@ export type DueQuestion = {
 }
 
 /** Returns why a stage is due for this host, or undefined if it is not due or the host is not on battery. */
-export function dueFor(question: DueQuestion, index: number): Due | undefined {
+export function dueFor(question: StageDueInput, index: number): DueReason | undefined {
   const { outage, host, policy, state, now } = question
   const stage = outage.stages[index]
   const battery = batteryOf(state, policy, outage, host.fed, now)
-  const hurry = hurryOf(state, policy, outage, host.fed, now)
+  const hurry = urgencyOf(state, policy, outage, host.fed, now)
   if (hurry !== undefined) return hurry
   if (stage === undefined || battery === undefined) return undefined
-  return dueByItself(stage, battery) ?? dueByBudget(question, index, battery)
+  return dueByTrigger(stage, battery) ?? dueByBudget(question, index, battery)
 }
 
 /** Returns the time on battery after which a stage is due, or undefined if it has no time trigger. */
-export function clockOf({ plan, postponedToMs }: StageProgress): number | undefined {
+export function stageTriggerMs({ plan, postponedToMs }: StageProgress): number | undefined {
   return postponedToMs ?? plan.afterMs
 }
 
-function dueByItself(stage: StageProgress, battery: Battery): Due | undefined {
+function dueByTrigger(stage: StageProgress, battery: Battery): DueReason | undefined {
   const { plan } = stage
   const { onBatteryMs, chargePercent, runtimeMs } = battery
-  if (onBatteryMs >= (clockOf(stage) ?? Number.POSITIVE_INFINITY)) {
-    return { because: 'time', sentence: `on battery for ${spell(onBatteryMs)}` }
+  if (onBatteryMs >= (stageTriggerMs(stage) ?? Number.POSITIVE_INFINITY)) {
+    return { because: 'time', sentence: `on battery for ${durationText(onBatteryMs)}` }
   }
   if (plan.chargeBelowPercent !== undefined && chargePercent !== undefined && chargePercent < plan.chargeBelowPercent) {
     return { because: 'charge', sentence: `${Math.round(chargePercent)} % charge left` }
   }
   if (plan.runtimeBelowMs !== undefined && runtimeMs !== undefined && runtimeMs < plan.runtimeBelowMs) {
-    return { because: 'runtime', sentence: `${spell(runtimeMs)} of runtime left` }
+    return { because: 'runtime', sentence: `${durationText(runtimeMs)} of runtime left` }
   }
   return undefined
 }
 
 /** Makes a stage due if the remaining shutdown would otherwise not fit into the battery's runtime. */
-function dueByBudget(question: DueQuestion, index: number, { runtimeMs }: Battery): Due | undefined {
+function dueByBudget(question: StageDueInput, index: number, { runtimeMs }: Battery): DueReason | undefined {
   if (runtimeMs === undefined) return undefined
   const { marginMs } = question.policy
-  const needMs = needFrom(question, index)
-  const waitMs = waitFrom(question, index)
+  const needMs = remainingShutdownMs(question, index)
+  const waitMs = remainingLrmWaitMs(question, index)
   // A stage begins early for the LRM wait only while that wait fits. Later, the nodes shut down together without
   // waiting.
   const isTimeToWait = runtimeMs >= needMs + waitMs && runtimeMs <= needMs + waitMs + Math.max(marginMs, MIN_BAND_MS)
   if (runtimeMs > needMs + marginMs && (waitMs === 0 || !isTimeToWait)) return undefined
-  const ha = waitMs === 0 || !isTimeToWait ? '' : `, HA takes ${spell(waitMs)} to release the node watchdogs`
+  const ha = waitMs === 0 || !isTimeToWait ? '' : `, HA takes ${durationText(waitMs)} to release the node watchdogs`
   return {
     because: 'budget',
-    sentence: `${spell(runtimeMs)} of runtime left${ha}, and shutting everything down takes ${spell(needMs)} plus a margin of ${spell(marginMs)}`,
+    sentence: `${durationText(runtimeMs)} of runtime left${ha}, and shutting everything down takes ${durationText(needMs)} plus a margin of ${durationText(marginMs)}`,
   }
 }
 
@@ -77,23 +77,23 @@ function dueByBudget(question: DueQuestion, index: number, { runtimeMs }: Batter
  * Estimates when a stage will be due, for display only. Returns infinity if the UPS reports too little, and undefined
  * if the host is not on battery.
  */
-function dueInMs(question: DueQuestion, index: number): number | undefined {
+function dueInMs(question: StageDueInput, index: number): number | undefined {
   if (dueFor(question, index) !== undefined) return 0
   const { outage, host, policy, state, now } = question
   const stage = outage.stages[index]
   const battery = batteryOf(state, policy, outage, host.fed, now)
   if (stage === undefined || battery === undefined) return undefined
-  const byTimeMs = (clockOf(stage) ?? Number.POSITIVE_INFINITY) - battery.onBatteryMs
+  const byTimeMs = (stageTriggerMs(stage) ?? Number.POSITIVE_INFINITY) - battery.onBatteryMs
   return Math.min(byTimeMs, dueByBatteryInMs(question, index, battery))
 }
 
 /** Estimates when a stage will be due because of the charge, the runtime or the time that the shutdown needs. */
-function dueByBatteryInMs(question: DueQuestion, index: number, { chargePercent, runtimeMs }: Battery): number {
+function dueByBatteryInMs(question: StageDueInput, index: number, { chargePercent, runtimeMs }: Battery): number {
   const { outage, policy } = question
   const plan = outage.stages[index]?.plan
   if (plan === undefined || runtimeMs === undefined) return Number.POSITIVE_INFINITY
-  const needMs = needFrom(question, index)
-  const waitMs = waitFrom(question, index)
+  const needMs = remainingShutdownMs(question, index)
+  const waitMs = remainingLrmWaitMs(question, index)
   const dueAtRuntimeMs = Math.max(
     plan.runtimeBelowMs ?? 0,
     chargePercent ? (runtimeMs * (plan.chargeBelowPercent ?? 0)) / chargePercent : 0,
@@ -107,7 +107,7 @@ function dueByBatteryInMs(question: DueQuestion, index: number, { chargePercent,
  * Returns how long a stage can still be postponed, or 0 if the runtime is unknown. The shutdown must finish before the
  * UPS reports a low battery, because upsmon then forces a shutdown and cuts the power.
  */
-export function spareMs(question: DueQuestion, index: number): number {
+export function spareMs(question: StageDueInput, index: number): number {
   const { outage, host, policy, state, now } = question
   const battery = batteryOf(state, policy, outage, host.fed, now)
   if (battery?.runtimeMs === undefined) return 0
@@ -116,7 +116,8 @@ export function spareMs(question: DueQuestion, index: number): number {
     const { lowRuntimeMs = 0, lowChargePercent = 0 } = state.upsNow[unit]?.heard ?? {}
     return Math.max(lowRuntimeMs, chargePercent ? (runtimeMs * lowChargePercent) / chargePercent : 0)
   })
-  const keptMs = Math.max(...lowMs) + needFrom(question, index) + waitFrom(question, index) + policy.marginMs
+  const keptMs =
+    Math.max(...lowMs) + remainingShutdownMs(question, index) + remainingLrmWaitMs(question, index) + policy.marginMs
   return Math.min(runtimeMs - keptMs, dueByBatteryInMs(question, index, battery))
 }
 
@@ -124,7 +125,7 @@ export function spareMs(question: DueQuestion, index: number): number {
 export type StageAhead = {
   readonly index: number
   readonly stage: StageProgress
-  readonly questions: readonly DueQuestion[]
+  readonly questions: readonly StageDueInput[]
   /** The time until the stage is due, for a countdown. */
   readonly inMs: number
 }
@@ -152,14 +153,14 @@ export function stagesAhead(state: State, outage: PowerOutage, now: At): readonl
 }
 
 /** Reports whether the remaining shutdown leaves no battery runtime to spare. */
-export function isOutOfBudget(question: DueQuestion, index: number): boolean {
+export function isOutOfBudget(question: StageDueInput, index: number): boolean {
   const { state, policy, outage, host, now } = question
-  if (hurryOf(state, policy, outage, host.fed, now) !== undefined) return true
+  if (urgencyOf(state, policy, outage, host.fed, now) !== undefined) return true
   const runtimeMs = batteryOf(state, policy, outage, host.fed, now)?.runtimeMs
-  return runtimeMs !== undefined && runtimeMs <= needFrom(question, index) + policy.marginMs
+  return runtimeMs !== undefined && runtimeMs <= remainingShutdownMs(question, index) + policy.marginMs
 }
 
-function waitFrom({ state, outage, host, now }: DueQuestion, index: number): number {
+function remainingLrmWaitMs({ state, outage, host, now }: StageDueInput, index: number): number {
   const plans = outage.stages.map(({ plan }) => plan)
   const { ha, haFollowedAt } = outage.clusters[host.cluster] ?? {}
   if (ha === 'refused') return 0
@@ -171,17 +172,17 @@ function waitFrom({ state, outage, host, now }: DueQuestion, index: number): num
  * Returns the time needed to shut down this stage and the later ones, counting the hosts that share a UPS with this
  * host.
  */
-function needFrom({ state, policy, outage, host }: DueQuestion, index: number): number {
-  let needMs = HA_NEED_MS
+function remainingShutdownMs({ state, policy, outage, host }: StageDueInput, index: number): number {
+  let needMs = HA_RELEASE_MS
   for (let at = index; at < outage.stages.length; at += 1) {
     const needs = Object.values(outage.hosts)
-      .filter((each) => each.stage === at && each.step !== 'off' && shares(each, host))
-      .map(({ fed }) => needOf(state, policy, fed))
-    needMs += stageNeedMs(needs)
+      .filter((each) => each.stage === at && each.step !== 'off' && sharesUps(each, host))
+      .map(({ fed }) => shutdownEstimateOf(state, policy, fed))
+    needMs += stageDurationMs(needs)
   }
   return needMs
 }
 
-function shares(a: HostProgress, b: HostProgress): boolean {
+function sharesUps(a: HostProgress, b: HostProgress): boolean {
   return a.fed.units.some((unit) => b.fed.units.includes(unit))
 }

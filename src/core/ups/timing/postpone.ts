@@ -1,13 +1,13 @@
-import { spell } from '../../phrase.ts'
-import { isHeard, unitOf } from '../../queries/supply.ts'
+import { durationText } from '../../phrase.ts'
+import { hasFreshStatus, unitOf } from '../../queries/supply.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
 import type { PowerOutage, StageProgress } from '../../state/features/ups.ts'
 import { feedsOf, roundOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import { type At, elapsedMs } from '../../time.ts'
-import { batteryOf, drainingUnits, hurryOf } from '../battery/runtime.ts'
-import type { OutageEdit } from '../outage-edit.ts'
-import { clockOf, type DueQuestion, type StageAhead, spareMs, stagesAhead } from './due.ts'
+import { batteryOf, drainingUnits, urgencyOf } from '../battery/runtime.ts'
+import type { OutageEditor } from '../outage-edit.ts'
+import { type StageAhead, type StageDueInput, spareMs, stagesAhead, stageTriggerMs } from './due.ts'
 
 /** A new process or leader has this long to read the guests of a cluster. */
 const SITE_WAIT_MS = 60_000
@@ -39,13 +39,13 @@ export function postponement(
   if (obstacle !== undefined) return obstacle
   const timed = ahead.flatMap(({ index, stage, questions }) => {
     const onBatteryMs = Math.max(...questions.map(timeOnBatteryMs))
-    const afterMs = clockOf(stage)
+    const afterMs = stageTriggerMs(stage)
     return afterMs === undefined ? [] : [{ index, stage, onBatteryMs, afterMs, inMs: afterMs - onBatteryMs }]
   })
   const [next] = timed.toSorted((one, other) => one.inMs - other.inMs)
   if (next === undefined) return failure('nothing-to-postpone', 'No stage is waiting for its time on battery.')
   const dueInMs = Math.max(0, next.inMs)
-  const possibleMs = Math.floor(roomMs(ahead) - dueInMs)
+  const possibleMs = Math.floor(maxDelayMs(ahead) - dueInMs)
   if (possibleMs < MIN_DELAY_MS) {
     return failure('no-time-left', `The battery does not allow stage ${next.stage.name} to begin any later.`)
   }
@@ -60,7 +60,7 @@ export function postponement(
 }
 
 /** Ends a postponement as soon as it is no longer known to be safe. The configured times then apply again. */
-export function reviewPostponement(edit: OutageEdit): void {
+export function reviewPostponement(edit: OutageEditor): void {
   const { state, outage, now } = edit
   const postponed = outage.stages.filter(({ postponedToMs }) => postponedToMs !== undefined)
   const [first] = postponed
@@ -68,7 +68,7 @@ export function reviewPostponement(edit: OutageEdit): void {
   const ahead = stagesAhead(state, outage, now)
   const begun = postponed.find(({ begunAt }) => begunAt !== undefined)
   const obstacle = begun === undefined ? (stageInProgress(outage) ?? batteryObstacle(ahead, false)) : hasBegun(begun)
-  if (obstacle === undefined && roomMs(ahead) > 0) return
+  if (obstacle === undefined && maxDelayMs(ahead) > 0) return
   edit.set({ stages: outage.stages.map(({ postponedToMs: _ended, ...stage }) => stage) })
   const why = obstacle?.sentence ?? 'The battery allows no further delay.'
   edit.report('power-postponement-ended', `The postponement of stage ${first.name} has ended. ${why}`)
@@ -90,13 +90,13 @@ function stageInProgress({ stages, dryRun }: PowerOutage): CodedFailure | undefi
  */
 function batteryObstacle(ahead: readonly StageAhead[], isNew: boolean): CodedFailure | undefined {
   for (const { state, policy, outage, host, now } of ahead.flatMap(({ questions }) => questions)) {
-    const hurry = hurryOf(state, policy, outage, host.fed, now)
+    const hurry = urgencyOf(state, policy, outage, host.fed, now)
     if (hurry !== undefined) return failure(hurry.because, `There is no time to wait: ${hurry.sentence}.`)
     for (const row of drainingUnits(state, policy, host.fed, now)) {
       const unit = unitOf(policy, row.unit)
       const known = state.upsNow[row.unit]
       const isLost = isNew || known?.told.some((trouble) => trouble === 'silent' || trouble === 'off') === true
-      if (unit === undefined || (isLost && !isHeard(state, unit, now))) {
+      if (unit === undefined || (isLost && !hasFreshStatus(state, unit, now))) {
         return failure('ups-silent', `UPS ${row.unit} is not responding, so its runtime is unknown.`)
       }
       if ((known?.heard ?? row).runtimeMs === undefined) {
@@ -113,20 +113,20 @@ function batteryObstacle(ahead: readonly StageAhead[], isNew: boolean): CodedFai
 }
 
 /** Every remaining stage limits the delay, or a later one could fall due by its charge and overtake the postponed one. */
-function roomMs(ahead: readonly StageAhead[]): number {
+function maxDelayMs(ahead: readonly StageAhead[]): number {
   return Math.min(...ahead.flatMap(({ index, questions }) => questions.map((question) => spareMs(question, index))))
 }
 
-function timeOnBatteryMs({ state, policy, outage, host, now }: DueQuestion): number {
+function timeOnBatteryMs({ state, policy, outage, host, now }: StageDueInput): number {
   return batteryOf(state, policy, outage, host.fed, now)?.onBatteryMs ?? 0
 }
 
 /** Describes a postponement. The text serves as both the preview of a request and its response. */
 export function postponementSentence({ stage, beginsInMs, delayMs, furtherMs }: Postponement, forMs: number): string {
-  const begins = `Stage ${stage} will begin in ${spell(beginsInMs)}, ${spell(delayMs)} later than planned.`
+  const begins = `Stage ${stage} will begin in ${durationText(beginsInMs)}, ${durationText(delayMs)} later than planned.`
   const limit =
     delayMs < forMs
-      ? `The battery does not allow the full ${spell(forMs)}.`
-      : `The battery would allow ${spell(furtherMs)} more.`
+      ? `The battery does not allow the full ${durationText(forMs)}.`
+      : `The battery would allow ${durationText(furtherMs)} more.`
   return `${begins} ${limit} The stage begins earlier if the battery drains faster or the UPS stops responding.`
 }

@@ -1,18 +1,18 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Delivery } from '../../../core/alert-catalog/types.ts'
 import { MAX_WAIT_MS } from '../../../core/alerts/delivery/outcome.ts'
-import { type Bucket, fullBucket, takeOne, untilFreeMs } from '../../../core/alerts/delivery/rate.ts'
+import { type Bucket, fullBucket, takeToken, untilNextTokenMs } from '../../../core/alerts/delivery/rate.ts'
 import type { ChannelPolicy } from '../../../core/alerts/policy.ts'
-import { spell } from '../../../core/phrase.ts'
+import { durationText } from '../../../core/phrase.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Notifier, ReadBack, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { STORE_RETRY_MS } from '../ledger.ts'
 import type { AlertObservation } from '../parts.ts'
-import { type ChannelHealth, keptHealth } from '../proof/channel-health.ts'
+import { type ChannelHealth, parseStoredHealth } from '../proof/channel-health.ts'
 import { Sleeper } from '../sleeper.ts'
-import type { DirectJob, Line } from './direct.ts'
+import type { DirectJob, DirectSender } from './direct.ts'
 import { Outbox } from './outbox.ts'
-import type { NotifiedElsewhere, Sent } from './prepare.ts'
+import type { NotifiedElsewhere, OutgoingMessage } from './prepare.ts'
 import { Repeater, type RepeaterParts } from './repeater.ts'
 
 export type WorkerParts = RepeaterParts & {
@@ -89,7 +89,7 @@ export class ChannelWorker {
   /** Starts the worker. `kept` is the channel health that the previous process stored. */
   start(kept: unknown): void {
     const wallMs = this.#parts.ledger.nowMs()
-    const health = keptHealth(kept, wallMs, MAX_WAIT_MS)
+    const health = parseStoredHealth(kept, wallMs, MAX_WAIT_MS)
     this.#outbox.begin(health)
     this.#pausedUntilMs = this.#nowMs() + Math.max(0, (health.pausedUntilMs ?? wallMs) - wallMs)
     this.#pauseAsked = health.pausedUntilMs !== undefined
@@ -157,10 +157,10 @@ export class ChannelWorker {
     const nowMs = this.#nowMs()
     const job = this.#jobs.find(({ notBeforeMs }) => notBeforeMs <= nowMs)
     const pauseMs = this.#pausedUntilMs - nowMs
-    if (job === undefined && pauseMs > 0) return Math.min(pauseMs, this.#untilJobMs(nowMs))
-    const freeMs = this.#untilFreeMs()
+    if (job === undefined && pauseMs > 0) return Math.min(pauseMs, this.#nextJobDelayMs(nowMs))
+    const freeMs = this.#rateLimitDelayMs()
     if (freeMs > 0) return freeMs
-    if (job === undefined) return Math.min(await this.#deliver(), this.#untilJobMs(this.#nowMs()))
+    if (job === undefined) return Math.min(await this.#deliver(), this.#nextJobDelayMs(this.#nowMs()))
     this.#jobs = this.#jobs.filter((each) => each !== job)
     await this.#runJob(job)
     return 0
@@ -168,7 +168,7 @@ export class ChannelWorker {
 
   async #runJob(job: DirectJob): Promise<void> {
     try {
-      await job.run(this.#line())
+      await job.run(this.#directSender())
     } catch (error) {
       this.#internalError(error, `An internal error kept a message from being sent to ${this.#channel.name}.`)
       job.cancel()
@@ -194,7 +194,7 @@ export class ChannelWorker {
     }
   }
 
-  async #send(delivery: Delivery, sent: Sent): Promise<void> {
+  async #send(delivery: Delivery, sent: OutgoingMessage): Promise<void> {
     const { message, edit, update } = sent
     const { plain, progress } = delivery
     this.#repeater.leaving(message.alerts)
@@ -210,7 +210,7 @@ export class ChannelWorker {
     }
     if (outcome.ok) this.#repeater.arrived(message.alerts)
     for (;;) {
-      const goOn = !this.#closed && this.#jobs.length === 0 && this.#untilFreeMs() === 0
+      const goOn = !this.#closed && this.#jobs.length === 0 && this.#rateLimitDelayMs() === 0
       const settled = await this.#outbox.settle(delivery, sent, outcome, goOn)
       if (settled !== undefined) {
         this.#pausedUntilMs = settled.pauseMs > 0 ? this.#nowMs() + settled.pauseMs : Number.NEGATIVE_INFINITY
@@ -224,7 +224,7 @@ export class ChannelWorker {
     }
   }
 
-  #line(): Line {
+  #directSender(): DirectSender {
     const { clock } = this.#parts
     const notifier = this.#notifier
     return {
@@ -238,7 +238,7 @@ export class ChannelWorker {
 
   async #call(request: SendRequest): Promise<SendOutcome> {
     const nowMs = this.#nowMs()
-    this.#bucket = takeOne(this.#bucket, this.#channel.rate, nowMs)
+    this.#bucket = takeToken(this.#bucket, this.#channel.rate, nowMs)
     this.#triedMs = nowMs
     const call = callNotifier(this.#notifier, request, this.#parts.clock, this.#stopping.signal)
     this.#calling = call
@@ -255,11 +255,11 @@ export class ChannelWorker {
     this.#parts.observe({ code: 'alert-path-mistake', channel: this.#channel.name, sentence })
   }
 
-  #untilFreeMs(): number {
-    return untilFreeMs(this.#bucket, this.#channel.rate, this.#nowMs())
+  #rateLimitDelayMs(): number {
+    return untilNextTokenMs(this.#bucket, this.#channel.rate, this.#nowMs())
   }
 
-  #untilJobMs(nowMs: number): number {
+  #nextJobDelayMs(nowMs: number): number {
     return this.#jobs.reduce((least, { notBeforeMs }) => Math.min(least, Math.max(1, notBeforeMs - nowMs)), IDLE_MS)
   }
 
@@ -269,7 +269,7 @@ export class ChannelWorker {
 }
 
 /** A call is aborted after this time. */
-const CALL_MS = 30_000
+const CALL_TIMEOUT_MS = 30_000
 /** A call that is still running this long after the abort is abandoned. */
 const GRACE_MS = 5_000
 
@@ -285,35 +285,37 @@ export async function callNotifier(
   clock: Clock,
   stop: AbortSignal,
 ): Promise<SendOutcome> {
-  const outcome = await limited(clock, stop, (signal) => notifier.send(request, signal))
-  if (outcome === 'stopped') return uncertain('aborted', 'Sending was cancelled: the watchdog is stopping.')
-  if (outcome === 'overdue') return uncertain('timeout', `No reply within ${spell(CALL_MS)}.`)
-  if ('failed' in outcome) return uncertain('agent-failed', `The integration failed: ${outcome.failed}`)
+  const outcome = await callWithDeadline(clock, stop, (signal) => notifier.send(request, signal))
+  if (outcome === 'stopped') return uncertainFailure('aborted', 'Sending was cancelled: the watchdog is stopping.')
+  if (outcome === 'overdue') return uncertainFailure('timeout', `No reply within ${durationText(CALL_TIMEOUT_MS)}.`)
+  if ('failed' in outcome) return uncertainFailure('agent-failed', `The integration failed: ${outcome.failed}`)
   // The notifier reports the expired deadline as an abort.
   if (!outcome.ok && outcome.code === 'aborted') {
-    return stop.aborted ? outcome : { ...outcome, code: 'timeout', sentence: `No reply within ${spell(CALL_MS)}.` }
+    return stop.aborted
+      ? outcome
+      : { ...outcome, code: 'timeout', sentence: `No reply within ${durationText(CALL_TIMEOUT_MS)}.` }
   }
   return outcome
 }
 
 async function callReadBack(notifier: Notifier, ref: string, clock: Clock, stop: AbortSignal): Promise<ReadBack> {
-  const found = await limited(clock, stop, async (signal): Promise<ReadBack> => {
+  const found = await callWithDeadline(clock, stop, async (signal): Promise<ReadBack> => {
     return (await notifier.readBack?.(ref, signal)) ?? { ok: false, sentence: 'It cannot be read back.' }
   })
   if (typeof found === 'string') return { ok: false, sentence: 'It could not be read back in time.' }
   return 'failed' in found ? { ok: false, sentence: `It could not be read back: ${found.failed}` } : found
 }
 
-type Ended<T> = T | 'stopped' | 'overdue' | { readonly failed: string }
+type DeadlineResult<T> = T | 'stopped' | 'overdue' | { readonly failed: string }
 
-async function limited<T>(
+async function callWithDeadline<T>(
   clock: Clock,
   stop: AbortSignal,
   call: (signal: AbortSignal) => Promise<T>,
-): Promise<Ended<T>> {
+): Promise<DeadlineResult<T>> {
   const ended = new AbortController()
   const giveUp = new AbortController()
-  const overdue = clock.sleep(CALL_MS * clock.pace, ended.signal).then(async (): Promise<'overdue'> => {
+  const overdue = clock.sleep(CALL_TIMEOUT_MS * clock.pace, ended.signal).then(async (): Promise<'overdue'> => {
     giveUp.abort()
     await clock.sleep(GRACE_MS * clock.pace, ended.signal)
     return 'overdue'
@@ -335,6 +337,6 @@ async function limited<T>(
 }
 
 /** Returns a failure for a message that may or may not have arrived. */
-function uncertain(code: Failed['code'], sentence: string): Failed {
+function uncertainFailure(code: Failed['code'], sentence: string): Failed {
   return { ok: false, code, sentence, advice: 'later', mayHaveArrived: true }
 }

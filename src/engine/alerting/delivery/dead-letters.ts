@@ -1,8 +1,8 @@
 import { incidentsOf } from '../../../core/alerts/delivery/events.ts'
-import { spell } from '../../../core/phrase.ts'
+import { durationText } from '../../../core/phrase.ts'
 import { announce } from '../grouping/groups.ts'
-import { bury, hadNoChannel, NO_CHANNEL } from '../grouping/notifications.ts'
-import type { Work } from '../ledger.ts'
+import { hadNoChannel, moveToDeadLetters, NO_CHANNEL } from '../grouping/notifications.ts'
+import type { AlertTransaction } from '../ledger.ts'
 
 // This file handles deliveries that no worker will send, because they expired or their channel was removed or never
 // existed.
@@ -10,22 +10,22 @@ import type { Work } from '../ledger.ts'
 const MAX_EXPIRED = 50
 
 /** Turns expired deliveries into dead letters. Returns true if more may be left. */
-export function expire(work: Work): boolean {
+export function expire(work: AlertTransaction): boolean {
   const expired = work.rows.expiredDeliveries(work.nowMs, MAX_EXPIRED)
   for (const delivery of expired) {
     const { lastError, expiresMs, createdMs } = delivery
     const why = lastError === undefined ? 'It was still waiting in the queue.' : lastError.sentence
-    bury(work, delivery, 'expired', `Not delivered within ${spell(expiresMs - createdMs)}: ${why}`)
+    moveToDeadLetters(work, delivery, 'expired', `Not delivered within ${durationText(expiresMs - createdMs)}: ${why}`)
   }
   return expired.length === MAX_EXPIRED
 }
 
-const MAX_BURIED = 50
+const DEAD_LETTER_BATCH_SIZE = 50
 /**
  * Tracks channels that were removed from the configuration. Their queued deliveries become dead letters, and the next
  * escalation step takes over.
  */
-export class GoneChannels {
+export class RemovedChannels {
   readonly #names = new Set<string>()
 
   add(channel: string): void {
@@ -38,28 +38,28 @@ export class GoneChannels {
   }
 
   /** Turns one batch of deliveries into dead letters. Returns true if more may be left. */
-  clear(work: Work): boolean {
+  clear(work: AlertTransaction): boolean {
     const [channel] = this.#names
     if (channel === undefined) return false
-    for (let count = 0; count < MAX_BURIED; count += 1) {
+    for (let count = 0; count < DEAD_LETTER_BATCH_SIZE; count += 1) {
       const delivery = work.rows.nextDelivery(channel, Number.MAX_SAFE_INTEGER)
       if (delivery === undefined) {
         work.after(() => this.#names.delete(channel))
         break
       }
-      bury(work, delivery, 'channel-gone', `The channel ${channel} is not configured any more.`)
+      moveToDeadLetters(work, delivery, 'channel-gone', `The channel ${channel} is not configured any more.`)
     }
     return true
   }
 }
 
-const MAX_TAKEN_UP = 50
+const BACKFILL_PAGE_SIZE = 50
 
 /**
  * Sends the alerts that are still firing as soon as the first channel is configured. Until then, no notifications can
  * be sent.
  */
-export class FirstChannel {
+export class FirstChannelBackfill {
   /**
    * The start time of the current scan. It is part of the event key, so an incident with several dead letters is
    * announced only once.
@@ -75,12 +75,17 @@ export class FirstChannel {
   }
 
   /** Processes one page of dead letters that had no channel. Returns true if more may be left. */
-  report(work: Work): boolean {
+  report(work: AlertTransaction): boolean {
     if (this.#sinceMs === undefined) return false
     const { rows, setup, nowMs } = work
     const isThere = setup.policy.channels.some(({ name }) => setup.isThere(name))
     const page = isThere
-      ? work.listDeliveries({ channel: NO_CHANNEL, states: ['dead'], limit: MAX_TAKEN_UP, beforeId: this.#beforeId })
+      ? work.listDeliveries({
+          channel: NO_CHANNEL,
+          states: ['dead'],
+          limit: BACKFILL_PAGE_SIZE,
+          beforeId: this.#beforeId,
+        })
       : []
     const letters = page.filter(hadNoChannel)
     const sinceMs = this.#sinceMs || nowMs
@@ -91,7 +96,7 @@ export class FirstChannel {
         incident.status !== 'firing' || incident.muted !== undefined || incident.acknowledged !== undefined
       if (!isHeard) announce(work, incident, 'reminder', sinceMs)
     }
-    const more = page.length === MAX_TAKEN_UP
+    const more = page.length === BACKFILL_PAGE_SIZE
     work.after(() => {
       this.#sinceMs = more ? sinceMs : undefined
       this.#beforeId = page.at(-1)?.id

@@ -1,24 +1,24 @@
-import type { AlertEventKind, AlertUpdate, Incident, Incoming } from '../../../core/alert-catalog/types.ts'
-import { firstLast, postsOf } from '../../../core/alerts/delivery/chain.ts'
+import type { AlertEventKind, AlertUpdate, InboxItem, Incident } from '../../../core/alert-catalog/types.ts'
+import { chainTargetsOf, lastImmediateStep } from '../../../core/alerts/delivery/chain.ts'
 import { compose, threadOf } from '../../../core/alerts/delivery/compose.ts'
-import { waitMs } from '../../../core/alerts/delivery/outcome.ts'
-import { asState, stateInPassing } from '../../../core/alerts/delivery/states.ts'
+import { retryBackoffMs } from '../../../core/alerts/delivery/outcome.ts'
+import { stateWithoutResend, withRoutingLabels } from '../../../core/alerts/delivery/states.ts'
 import { newIncident } from '../../../core/alerts/incidents/incident.ts'
 import { isQuiet, receiversFor } from '../../../core/alerts/routing/routing.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Message, ReadBack, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
-import type { LogLevel, Setup } from '../parts.ts'
+import type { AlertingSetup, LogLevel } from '../parts.ts'
 
 /** A job that bypasses a channel's queue. It is used for drills, tests, and alerts that could not be stored. */
 export type DirectJob = {
   /** The earliest time to run the job, on the monotonic clock. */
   readonly notBeforeMs: number
-  readonly run: (line: Line) => Promise<void>
+  readonly run: (line: DirectSender) => Promise<void>
   /** Called instead of `run` if the worker stops first. */
   readonly cancel: () => void
 }
 
-export type Line = {
+export type DirectSender = {
   readonly send: (request: SendRequest) => Promise<SendOutcome>
   /** Undefined if the channel does not support reading messages back. */
   readonly readBack: ((ref: string) => Promise<ReadBack>) | undefined
@@ -26,7 +26,7 @@ export type Line = {
 
 export type DirectParts = {
   readonly clock: Clock
-  readonly setup: () => Setup
+  readonly setup: () => AlertingSetup
   readonly random: () => number
   readonly log: (level: LogLevel, sentence: string) => void
   /** Queues a job for a channel. Returns false if the channel's queue is full. */
@@ -37,9 +37,9 @@ const MAX_TRIES = 6
 const MAX_REMEMBERED = 2_000
 
 /** Identifies an alert event by the data that its source reported. */
-export type Fact = Pick<Incident, 'fingerprint' | 'startsMs'> & { readonly kind: AlertEventKind }
+export type AlertEventIdentity = Pick<Incident, 'fingerprint' | 'startsMs'> & { readonly kind: AlertEventKind }
 
-type State = 'waiting' | 'sent' | 'left'
+type DirectDeliveryState = 'waiting' | 'sent' | 'left'
 
 /**
  * Sends the watchdog's own alerts from memory while the store is not writable. It remembers what it sent, so that the
@@ -48,13 +48,13 @@ type State = 'waiting' | 'sent' | 'left'
 export class DirectDelivery {
   readonly #parts: DirectParts
   /** The state of each direct delivery, keyed by channel and event. */
-  readonly #states = new Map<string, State>()
+  readonly #states = new Map<string, DirectDeliveryState>()
 
   constructor(parts: DirectParts) {
     this.#parts = parts
   }
 
-  report(incoming: readonly Incoming[]): void {
+  report(incoming: readonly InboxItem[]): void {
     for (const update of incoming) if (update.kind === 'alert') this.#report(update)
   }
 
@@ -62,9 +62,9 @@ export class DirectDelivery {
    * Reports whether an event was already sent directly to a channel. Call it before sending the regular delivery, which
    * takes over any message that is still waiting in memory.
    */
-  wasSent(channel: string, fact: Fact): boolean {
+  wasSent(channel: string, fact: AlertEventIdentity): boolean {
     if (this.#states.size === 0) return false
-    const id = idOf(channel, factOf(fact))
+    const id = idOf(channel, directEventKey(fact))
     const state = this.#states.get(id)
     if (state === 'waiting') this.#states.set(id, 'left')
     return state === 'sent'
@@ -78,18 +78,18 @@ export class DirectDelivery {
     const wallMs = clock.now().wallMs
     // The alert reaches the inbox once the store is writable, and waits there for quiet hours to end.
     if (isQuiet(policy.quietHours, update.severity, now.quietMinute(wallMs))) return
-    const key = factOf({ ...update, kind: update.status })
+    const key = directEventKey({ ...update, kind: update.status })
     for (const name of receiversFor(routing, update)) {
       const receiver = now.receiver(name)
       if (receiver === undefined) continue
-      const last = firstLast(receiver, update.severity, 0)
-      for (const { channel } of postsOf(receiver, 0, last, now.isThere)) {
-        this.#give(channel, key, messageOf(update, now, wallMs, now.keepsStates(channel)), 1, 0)
+      const last = lastImmediateStep(receiver, update.severity, 0)
+      for (const { channel } of chainTargetsOf(receiver, 0, last, now.isThere)) {
+        this.#enqueue(channel, key, messageOf(update, now, wallMs, now.keepsStates(channel)), 1, 0)
       }
     }
   }
 
-  #give(channel: string, key: string, message: Message, attempt: number, inMs: number): void {
+  #enqueue(channel: string, key: string, message: Message, attempt: number, inMs: number): void {
     const id = idOf(channel, key)
     if (attempt === 1 && this.#states.has(id)) return
     this.#remember(id, 'waiting')
@@ -103,7 +103,7 @@ export class DirectDelivery {
     this.#parts.log('error', `${message.title}: it could be neither stored nor delivered by ${channel}.`)
   }
 
-  async #send(channel: string, key: string, message: Message, attempt: number, line: Line): Promise<void> {
+  async #send(channel: string, key: string, message: Message, attempt: number, line: DirectSender): Promise<void> {
     const id = idOf(channel, key)
     if (this.#states.get(id) !== 'waiting') return
     const outcome = await line.send({ message, plain: attempt > 1 && attempt % 2 === 0 })
@@ -114,11 +114,11 @@ export class DirectDelivery {
       this.#parts.log('error', `${message.title}: it could not be delivered by ${channel}: ${outcome.sentence}`)
       return
     }
-    const inMs = waitMs(attempt, this.#parts.random(), outcome.retryAfterMs)
-    this.#give(channel, key, message, attempt + 1, inMs)
+    const inMs = retryBackoffMs(attempt, this.#parts.random(), outcome.retryAfterMs)
+    this.#enqueue(channel, key, message, attempt + 1, inMs)
   }
 
-  #remember(id: string, state: State): void {
+  #remember(id: string, state: DirectDeliveryState): void {
     this.#states.delete(id)
     this.#states.set(id, state)
     for (const oldest of this.#states.keys()) {
@@ -128,15 +128,15 @@ export class DirectDelivery {
   }
 }
 
-function messageOf(update: AlertUpdate, { speaker }: Setup, wallMs: number, isState: boolean): Message {
+function messageOf(update: AlertUpdate, { speaker }: AlertingSetup, wallMs: number, isState: boolean): Message {
   const { endsMs } = update
   const incident: Incident = {
     ...newIncident(update, update.status, wallMs),
     endsMs,
     id: 0,
   }
-  const state = isState ? stateInPassing(update.status) : undefined
-  const shown = isState ? asState(incident) : incident
+  const state = isState ? stateWithoutResend(update.status) : undefined
+  const shown = isState ? withRoutingLabels(incident) : incident
   const message = compose(
     { id: 0, createdMs: wallMs, digest: false },
     [{ incident: shown, event: update.status, story: [], folded: 0, state }],
@@ -147,7 +147,7 @@ function messageOf(update: AlertUpdate, { speaker }: Setup, wallMs: number, isSt
 }
 
 /** Builds a key without the incident ID, because the incident has not been stored yet. */
-function factOf({ fingerprint, kind, startsMs }: Fact): string {
+function directEventKey({ fingerprint, kind, startsMs }: AlertEventIdentity): string {
   return `${fingerprint}:${kind}:${startsMs}`
 }
 

@@ -1,28 +1,28 @@
 import type { Delivery } from '../../../core/alert-catalog/types.ts'
-import { afterTry, keptParts, waitMs, withoutParts } from '../../../core/alerts/delivery/outcome.ts'
+import { applyAttempt, retryBackoffMs, withoutProgress, withProgress } from '../../../core/alerts/delivery/outcome.ts'
 import { eventOf } from '../../../core/alerts/incidents/incident.ts'
 import type { Notifier, SendOutcome } from '../../../ports/notifier.ts'
-import { announceUpdate, bury, reviewNotification } from '../grouping/notifications.ts'
-import { addLines, type Ledger, type Work } from '../ledger.ts'
+import { announceUpdate, moveToDeadLetters, reviewNotification } from '../grouping/notifications.ts'
+import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from '../ledger.ts'
 import { afterOutcome, type ChannelHealth, UNTRIED } from '../proof/channel-health.ts'
 import {
   bringForward,
-  type Merged,
+  type MergedDelivery,
   type NotifiedElsewhere,
-  type Prepared,
+  type OutgoingMessage,
+  type PreparedDelivery,
   prepareDelivery,
-  type Sent,
 } from './prepare.ts'
 
 export type OutboxParts = {
-  readonly ledger: Ledger
+  readonly ledger: TransactionRunner
   readonly elsewhere: NotifiedElsewhere
   readonly random: () => number
   /** Reports an internal error. `sentence` is shown to users, and the details go to the log. */
   readonly onInternalError: (error: unknown, sentence: string) => void
 }
 
-type ReadyToSend = Extract<Prepared, { readonly kind: 'send' }>
+type ReadyToSend = Extract<PreparedDelivery, { readonly kind: 'send' }>
 
 /** The retry delay for a message that caused an internal error. */
 const ERROR_PAUSE_MS = 60_000
@@ -57,17 +57,17 @@ export class Outbox {
     this.#hurry = true
   }
 
-  async take(): Promise<Prepared | 'unwritable' | 'internal-error'> {
+  async take(): Promise<PreparedDelivery | 'unwritable' | 'internal-error'> {
     const next = this.#next
     this.#next = undefined
     if (next !== undefined) return next
     try {
-      const done = await this.#parts.ledger.together((work) => this.#prepare(work))
+      const done = await this.#parts.ledger.runBatched((work) => this.#prepare(work))
       if (!done.ok) return 'unwritable'
       this.#hurry = false
       return done.value
     } catch (error) {
-      return this.#putAside(error)
+      return this.#deadLetterNext(error)
     }
   }
 
@@ -75,24 +75,29 @@ export class Outbox {
    * Records the result of an attempt. If `goOn` is true, the same transaction may prefetch the next delivery. Returns
    * undefined if the write failed.
    */
-  async settle(delivery: Delivery, sent: Sent, outcome: SendOutcome, goOn: boolean): Promise<Settled | undefined> {
+  async settle(
+    delivery: Delivery,
+    sent: OutgoingMessage,
+    outcome: SendOutcome,
+    goOn: boolean,
+  ): Promise<AttemptResult | undefined> {
     const { ledger, onInternalError } = this.#parts
     try {
-      const done = await ledger.together((work) => this.#settle(work, delivery, sent, outcome, goOn))
+      const done = await ledger.runBatched((work) => this.#settle(work, delivery, sent, outcome, goOn))
       return done.ok ? done.value : undefined
     } catch (error) {
       // Retry without prefetching, because the next delivery may have caused the error.
       if (goOn) return this.settle(delivery, sent, outcome, false)
       onInternalError(error, `The result of a message to ${this.#channel} could not be recorded.`)
-      return this.#noteOnly(delivery, outcome)
+      return this.#recordStateOnly(delivery, outcome)
     }
   }
 
   /** Requeues a delivery that was not sent or has an unknown outcome, so that the next process sends it. */
-  giveBack(delivery: Delivery, sent: Sent, progress: string | undefined): void {
+  giveBack(delivery: Delivery, sent: OutgoingMessage, progress: string | undefined): void {
     this.#parts.ledger.run((work) => {
       const back: Delivery = { ...delivery, state: 'queued', dueMs: work.nowMs }
-      work.rows.updateDelivery(keptParts(back, progress, JSON.stringify(sent)))
+      work.rows.updateDelivery(withProgress(back, progress, JSON.stringify(sent)))
     })
   }
 
@@ -103,12 +108,18 @@ export class Outbox {
     if (next !== undefined) this.giveBack(next.delivery, next.sent, next.delivery.progress)
   }
 
-  #prepare(work: Work): Prepared {
+  #prepare(work: AlertTransaction): PreparedDelivery {
     if (this.#hurry) bringForward(work, this.#channel)
     return prepareDelivery(work, this.#channel, this.#parts.elsewhere)
   }
 
-  #settle(work: Work, delivery: Delivery, sent: Sent, outcome: SendOutcome, goOn: boolean): Settled {
+  #settle(
+    work: AlertTransaction,
+    delivery: Delivery,
+    sent: OutgoingMessage,
+    outcome: SendOutcome,
+    goOn: boolean,
+  ): AttemptResult {
     const context = { failures: this.#health.failures, random: this.#parts.random() }
     const settled = settleDelivery(work, delivery, sent, outcome, context)
     const fared = afterOutcome(this.#channel, this.#health, outcome, { nowMs: work.nowMs, ...settled })
@@ -125,7 +136,7 @@ export class Outbox {
   }
 
   /** Records only the delivery's state, without any follow-up. A duplicate message is better than a lost one. */
-  #noteOnly(delivery: Delivery, outcome: SendOutcome): Settled | undefined {
+  #recordStateOnly(delivery: Delivery, outcome: SendOutcome): AttemptResult | undefined {
     const { ledger } = this.#parts
     const nowMs = ledger.nowMs()
     const next: Delivery = outcome.ok
@@ -136,14 +147,14 @@ export class Outbox {
   }
 
   /** Turns a delivery that cannot be composed into a dead letter, so that it does not block the queue. */
-  #putAside(error: unknown): Prepared | 'internal-error' {
+  #deadLetterNext(error: unknown): PreparedDelivery | 'internal-error' {
     const { ledger, onInternalError } = this.#parts
     onInternalError(error, `A message for ${this.#channel} could not be composed.`)
     try {
       const done = ledger.run((work) => {
         const delivery = work.rows.nextDelivery(this.#channel, work.nowMs)
         if (delivery !== undefined)
-          bury(work, delivery, 'mistake', 'It could not be composed because of an internal error.')
+          moveToDeadLetters(work, delivery, 'mistake', 'It could not be composed because of an internal error.')
       })
       return done.ok ? { kind: 'again' } : 'internal-error'
     } catch {
@@ -152,7 +163,7 @@ export class Outbox {
   }
 }
 
-type Settled = {
+type AttemptResult = {
   /** The number of consecutive failed attempts. */
   readonly failures: number
   readonly pauseMs: number
@@ -162,42 +173,47 @@ type Settled = {
 
 /** Records the result of a delivery attempt. */
 function settleDelivery(
-  work: Work,
+  work: AlertTransaction,
   delivery: Delivery,
-  sent: Sent,
+  sent: OutgoingMessage,
   outcome: SendOutcome,
   channel: { readonly failures: number; readonly random: number },
-): Settled {
+): AttemptResult {
   const { rows, nowMs } = work
-  const after = afterTry(delivery, outcome, { ...channel, nowMs, sent: JSON.stringify(sent) })
+  const after = applyAttempt(delivery, outcome, { ...channel, nowMs, sent: JSON.stringify(sent) })
   if (outcome.ok && after.delivery.state === 'queued') rows.updateDelivery(after.delivery)
   else if (outcome.ok) {
-    arrived(work, after.delivery, sent, outcome)
-    if (outcome.rest !== undefined) keepRest(work, after.delivery, sent, outcome.rest, channel.random)
+    recordDelivered(work, after.delivery, sent, outcome)
+    if (outcome.rest !== undefined) queueRemainingRecipients(work, after.delivery, sent, outcome.rest, channel.random)
   } else {
     if (outcome.advice === 'anew' && sent.edit !== undefined) rows.forgetMessage(delivery.channel, sent.edit)
-    if (after.delivery.state === 'dead') bury(work, after.delivery, outcome.code, outcome.sentence)
+    if (after.delivery.state === 'dead') moveToDeadLetters(work, after.delivery, outcome.code, outcome.sentence)
     else {
       rows.updateDelivery(after.delivery)
       // Only the first failure is recorded, because three days of retries would flood the timeline.
       if (delivery.attempts === 1) {
         const sentence = `It could not be delivered by ${delivery.channel} yet: ${outcome.sentence}`
-        addLines(work, sent.incidents, [{ kind: 'failed', sentence }])
+        addTimelineEntries(work, sent.incidents, [{ kind: 'failed', sentence }])
       }
     }
   }
   return { failures: after.failures, pauseMs: after.pauseMs, asked: after.asked }
 }
 
-function arrived(work: Work, delivery: Delivery, sent: Sent, outcome: Extract<SendOutcome, { ok: true }>): void {
+function recordDelivered(
+  work: AlertTransaction,
+  delivery: Delivery,
+  sent: OutgoingMessage,
+  outcome: Extract<SendOutcome, { ok: true }>,
+): void {
   const { rows, setup } = work
   const { channel } = delivery
-  rows.updateDelivery(withoutParts(delivery))
-  const isDone = isDoneWith(sent, setup.edits(channel))
-  remember(work, channel, sent, isDone ? undefined : (outcome.ref ?? sent.edit))
+  rows.updateDelivery(withoutProgress(delivery))
+  const isDone = isFinalMessage(sent, setup.edits(channel))
+  storeMessageRef(work, channel, sent, isDone ? undefined : (outcome.ref ?? sent.edit))
   const note = outcome.note === undefined ? '.' : `, but only in part: ${outcome.note}`
-  addLines(work, sent.incidents, [
-    { kind: 'sent', sentence: `${howSent(sent, setup.edits(channel))} ${channel}${note}` },
+  addTimelineEntries(work, sent.incidents, [
+    { kind: 'sent', sentence: `${describeDelivery(sent, setup.edits(channel))} ${channel}${note}` },
   ])
   for (const merged of sent.merged) merge(work, merged, delivery.id)
   // An older message may still show the alert as firing, for example after a reminder or a grouped notification.
@@ -206,17 +222,22 @@ function arrived(work: Work, delivery: Delivery, sent: Sent, outcome: Extract<Se
 }
 
 /** Reports whether a message will never need an edit, because all its alerts are resolved or it was withdrawn. */
-function isDoneWith({ message, update }: Sent, edits: Notifier['edits']): boolean {
+function isFinalMessage({ message, update }: OutgoingMessage, edits: Notifier['edits']): boolean {
   if (edits === false) return false
   return (edits === 'end' && update === true) || message.alerts.every(({ status }) => status === 'resolved')
 }
 
-function remember({ rows, nowMs }: Work, channel: string, { edit, incidents }: Sent, ref: string | undefined): void {
+function storeMessageRef(
+  { rows, nowMs }: AlertTransaction,
+  channel: string,
+  { edit, incidents }: OutgoingMessage,
+  ref: string | undefined,
+): void {
   if (edit !== undefined && edit !== ref) rows.forgetMessage(channel, edit)
   if (ref !== undefined) rows.putMessage(channel, ref, incidents, nowMs)
 }
 
-function howSent({ edit, update }: Sent, edits: Notifier['edits']): string {
+function describeDelivery({ edit, update }: OutgoingMessage, edits: Notifier['edits']): string {
   if (edit === undefined || (edits === 'end' && update !== true)) return 'Delivered by'
   return edits === 'end' ? 'The message was withdrawn from' : 'The message was updated on'
 }
@@ -226,11 +247,24 @@ function howSent({ edit, update }: Sent, edits: Notifier['edits']): string {
  * enough to stop escalation. The new delivery uses update events, because the channel already has the keys of the
  * original events.
  */
-function keepRest(work: Work, delivery: Delivery, sent: Sent, progress: string, random: number): void {
+function queueRemainingRecipients(
+  work: AlertTransaction,
+  delivery: Delivery,
+  sent: OutgoingMessage,
+  progress: string,
+  random: number,
+): void {
   const { rows, nowMs } = work
-  const { id: _, lastError: __, ...made } = withoutParts(delivery)
-  const frozen = JSON.stringify({ ...sent, merged: [] } satisfies Sent)
-  const rest = { ...made, state: 'queued', attempts: 0, dueMs: nowMs + waitMs(1, random), progress, frozen } as const
+  const { id: _, lastError: __, ...made } = withoutProgress(delivery)
+  const frozen = JSON.stringify({ ...sent, merged: [] } satisfies OutgoingMessage)
+  const rest = {
+    ...made,
+    state: 'queued',
+    attempts: 0,
+    dueMs: nowMs + retryBackoffMs(1, random),
+    progress,
+    frozen,
+  } as const
   rows.insertDelivery(
     rest,
     rows.incidents(sent.incidents).map((incident) => eventOf(incident, 'update', nowMs)),
@@ -238,7 +272,7 @@ function keepRest(work: Work, delivery: Delivery, sent: Sent, progress: string, 
 }
 
 /** Removes from another queued delivery of the channel the incidents that this message has covered. */
-function merge(work: Work, { delivery: id, incidents }: Merged, into: number): void {
+function merge(work: AlertTransaction, { delivery: id, incidents }: MergedDelivery, into: number): void {
   const { rows } = work
   const [other] = rows.deliveries([id])
   if (other?.state !== 'queued' || other.progress !== undefined) return

@@ -1,72 +1,76 @@
 import type { AlertEvent, Delivery, Incident } from '../../../core/alert-catalog/types.ts'
 import { compose, lateSentence, type NotifiedIncident, threadOf } from '../../../core/alerts/delivery/compose.ts'
 import {
-  editOf,
+  findMessageToEdit,
   incidentsOf,
   mayEdit,
+  mostImportantEvents,
   onlyUpdates,
   priorityOf,
-  weightiest,
 } from '../../../core/alerts/delivery/events.ts'
-import { isRest, withoutParts } from '../../../core/alerts/delivery/outcome.ts'
-import { asState, stateOf } from '../../../core/alerts/delivery/states.ts'
+import { isPartialRetry, withoutProgress } from '../../../core/alerts/delivery/outcome.ts'
+import { alertmanagerStateOf, withRoutingLabels } from '../../../core/alerts/delivery/states.ts'
 import { eventOf, isFromHook } from '../../../core/alerts/incidents/incident.ts'
 import { parseJson } from '../../../core/json.ts'
 import type { Message } from '../../../ports/notifier.ts'
 import { reviewNotification } from '../grouping/notifications.ts'
-import { addLines, type Work } from '../ledger.ts'
-import type { Fact } from './direct.ts'
+import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
+import type { AlertEventIdentity } from './direct.ts'
 import type { Relay } from './relay.ts'
 
 /** Another queued delivery, and those of its incidents that the outgoing message covers. */
-export type Merged = { readonly delivery: number; readonly incidents: readonly number[] }
+export type MergedDelivery = { readonly delivery: number; readonly incidents: readonly number[] }
 
 /**
  * An outgoing message with the incidents and deliveries that it covers. It is stored as `frozen` if only a part of it
  * was sent.
  */
-export type Sent = {
+export type OutgoingMessage = {
   readonly message: Message
   readonly incidents: readonly number[]
-  readonly merged: readonly Merged[]
+  readonly merged: readonly MergedDelivery[]
   readonly edit?: string
   /** True if the edit only refreshes the existing message and contains no new events. */
   readonly update?: boolean
 }
 
-export type Prepared =
+export type PreparedDelivery =
   /** No delivery is due. `dueMs` is the time at which the next one is. */
   | { readonly kind: 'idle'; readonly dueMs?: number }
   /** A delivery was dropped or postponed, so the caller should try again. */
   | { readonly kind: 'again' }
   /** The other relay must be asked about these keys first. */
   | { readonly kind: 'ask'; readonly keys: readonly string[] }
-  | { readonly kind: 'send'; readonly delivery: Delivery; readonly sent: Sent }
+  | { readonly kind: 'send'; readonly delivery: Delivery; readonly sent: OutgoingMessage }
 
-const AGAIN: Prepared = { kind: 'again' }
+const AGAIN: PreparedDelivery = { kind: 'again' }
 const MAX_MERGED = 50
-const STORY_LINES = 20
-const BEHIND_MS = 1_000
+const MAX_TIMELINE_ENTRIES = 20
+const POSTPONE_MS = 1_000
 
 /** Picks the next delivery of a channel, marks it as being sent, and composes its message. */
-export function prepareDelivery(work: Work, channel: string, elsewhere: NotifiedElsewhere): Prepared {
+export function prepareDelivery(
+  work: AlertTransaction,
+  channel: string,
+  elsewhere: NotifiedElsewhere,
+): PreparedDelivery {
   const { rows, nowMs } = work
   const delivery = rows.nextDelivery(channel, nowMs)
   if (delivery === undefined) {
     const dueMs = rows.nextDeliveryMs(channel)
     return { kind: 'idle', dueMs }
   }
-  const begun = sentBefore(delivery)
-  if (begun !== undefined) return sending(work, delivery, begun)
+  const begun = partlySentMessage(delivery)
+  if (begun !== undefined) return markSending(work, delivery, begun)
   const ask = keysToAsk(work, delivery, elsewhere)
   if (ask.length > 0) return { kind: 'ask', keys: ask }
   if (dropSentElsewhere(work, delivery, elsewhere)) return AGAIN
   const events = rows.deliveryEvents(delivery.id)
   const others = rows
     .queuedAbout(channel, incidentsOf(events), delivery.id, MAX_MERGED)
-    .filter((other) => !isRest(other))
+    .filter((other) => !isPartialRetry(other))
   const before = others.find(({ progress }) => progress !== undefined)
-  if (before !== undefined) return behind(work, delivery, before)
+  if (before !== undefined) return postponeAfter(work, delivery, before)
   const updates = onlyUpdates(events)
   // Another queued message will cover these updates.
   if (updates && others.length > 0) return drop(work, delivery)
@@ -74,31 +78,31 @@ export function prepareDelivery(work: Work, channel: string, elsewhere: Notified
 }
 
 /** Makes the first queued delivery of a channel due now. */
-export function bringForward({ rows, nowMs }: Work, channel: string): void {
+export function bringForward({ rows, nowMs }: AlertTransaction, channel: string): void {
   const first = rows.nextDelivery(channel, Number.MAX_SAFE_INTEGER)
   if (first !== undefined && first.dueMs > nowMs) rows.updateDelivery({ ...first, dueMs: nowMs })
 }
 
 function prepareMessage(
-  work: Work,
+  work: AlertTransaction,
   delivery: Delivery,
   events: readonly AlertEvent[],
   others: readonly Delivery[],
-): Prepared {
+): PreparedDelivery {
   const { rows, setup } = work
   const { channel } = delivery
   const incidents = new Set(incidentsOf(events))
   const merged = others.map((other) => ({ id: other.id, events: rows.deliveryEvents(other.id) }))
   const all = [...events, ...merged.flatMap((other) => other.events.filter(({ incident }) => incidents.has(incident)))]
   const shownBy = (incident: number) => rows.messageOf(channel, incident)
-  const edit = setup.edits(channel) !== false && mayEdit(all) ? editOf(events, shownBy) : undefined
+  const edit = setup.edits(channel) !== false && mayEdit(all) ? findMessageToEdit(events, shownBy) : undefined
   if (edit === undefined && onlyUpdates(all)) return drop(work, delivery)
   const notified = shownIncidents(work, all, setup.keepsStates(channel))
   if (notified.length === 0) return drop(work, delivery)
-  const thread = threadOf(firstShown(work, channel, notified))
+  const thread = threadOf(threadRootIncident(work, channel, notified))
   const late = edit === undefined && !delivery.digest ? lateSentence(delivery, work.nowMs) : undefined
   const message = compose(delivery, notified, { thread, late }, setup.speaker)
-  return sending(work, delivery, {
+  return markSending(work, delivery, {
     message,
     incidents: notified.map(({ incident }) => incident.id),
     merged: [
@@ -106,7 +110,7 @@ function prepareMessage(
         delivery: other.id,
         incidents: incidentsOf(other.events).filter((incident) => incidents.has(incident)),
       })),
-      ...endsSentWith(work, delivery, all, notified),
+      ...includedResolutions(work, delivery, all, notified),
     ],
     ...(edit === undefined ? {} : { edit, update: onlyUpdates(all) }),
   })
@@ -116,36 +120,40 @@ function prepareMessage(
  * Records the resolutions that a message includes because its incidents have ended in the meantime. They are treated
  * like a merged delivery, so that they are not sent a second time.
  */
-function endsSentWith(
-  { rows, nowMs }: Work,
+function includedResolutions(
+  { rows, nowMs }: AlertTransaction,
   delivery: Delivery,
   events: readonly AlertEvent[],
   notified: readonly NotifiedIncident[],
-): readonly Merged[] {
+): readonly MergedDelivery[] {
   const ends = notified
     .filter(({ incident }) => incident.status === 'resolved')
     .map(({ incident }) => eventOf(incident, 'resolved', incident.endsMs ?? incident.updatedMs))
     .filter(({ key }) => !events.some((event) => event.key === key))
   if (ends.length === 0) return []
-  const { id: _, lastError: __, ...rest } = withoutParts(delivery)
+  const { id: _, lastError: __, ...rest } = withoutProgress(delivery)
   const priority = priorityOf([{ kind: 'resolved', severity: delivery.severity }], false)
   const end = rows.insertDelivery({ ...rest, priority, state: 'queued', dueMs: nowMs, attempts: 0, plain: false }, ends)
   return end === undefined ? [] : [{ delivery: end.id, incidents: incidentsOf(ends) }]
 }
 
-function shownIncidents({ rows }: Work, events: readonly AlertEvent[], asStates: boolean): readonly NotifiedIncident[] {
-  const shown = weightiest(events)
+function shownIncidents(
+  { rows }: AlertTransaction,
+  events: readonly AlertEvent[],
+  asStates: boolean,
+): readonly NotifiedIncident[] {
+  const shown = mostImportantEvents(events)
   const incidents = new Map(rows.incidents(incidentsOf(shown)).map((incident) => [incident.id, incident]))
   return shown.flatMap(({ incident: id, kind }): NotifiedIncident[] => {
     const incident = incidents.get(id)
     if (incident === undefined) return []
     const folded = incident.status === 'firing' ? rows.countInhibitedBy(id) : 0
-    const state = asStates ? stateOf(incident, events) : undefined
+    const state = asStates ? alertmanagerStateOf(incident, events) : undefined
     if (asStates && state === undefined && firesAgain(rows, incident)) return []
-    const story = rows.timeline(id, STORY_LINES)
+    const story = rows.timeline(id, MAX_TIMELINE_ENTRIES)
     return [
       {
-        incident: asStates ? asState(incident) : incident,
+        incident: asStates ? withRoutingLabels(incident) : incident,
         event: kind,
         story,
         folded,
@@ -159,7 +167,7 @@ function shownIncidents({ rows }: Work, events: readonly AlertEvent[], asStates:
  * Reports whether a resolved alert is firing again. On a stateful channel, sending the old resolution would end the new
  * alert.
  */
-function firesAgain(rows: Work['rows'], { id, status, fingerprint }: Incident): boolean {
+function firesAgain(rows: AlertTransaction['rows'], { id, status, fingerprint }: Incident): boolean {
   const last = status === 'resolved' ? rows.lastIncident(fingerprint) : undefined
   return last !== undefined && last.id !== id && last.status === 'firing' && last.told
 }
@@ -168,7 +176,7 @@ function firesAgain(rows: Work['rows'], { id, status, fingerprint }: Incident): 
  * Returns the oldest incident of any message that already shows one of these incidents, so that the thread stays the
  * same as alerts join and end.
  */
-function firstShown({ rows }: Work, channel: string, notified: readonly NotifiedIncident[]) {
+function threadRootIncident({ rows }: AlertTransaction, channel: string, notified: readonly NotifiedIncident[]) {
   const ids = notified.flatMap(({ incident }) => [
     incident.id,
     ...(rows.messageOf(channel, incident.id)?.incidents ?? []),
@@ -177,26 +185,26 @@ function firstShown({ rows }: Work, channel: string, notified: readonly Notified
   return rows.incidents([Math.min(...ids)])[0] ?? first ?? { fingerprint: 'none', startsMs: 0 }
 }
 
-function sending(work: Work, delivery: Delivery, sent: Sent): Prepared {
+function markSending(work: AlertTransaction, delivery: Delivery, sent: OutgoingMessage): PreparedDelivery {
   const next: Delivery = { ...delivery, state: 'sending', attempts: delivery.attempts + 1 }
   work.rows.updateDelivery(next)
   return { kind: 'send', delivery: next, sent }
 }
 
 /** Postpones a delivery until a partly sent message about the same incidents is complete. */
-function behind(work: Work, delivery: Delivery, before: Delivery): Prepared {
-  work.rows.updateDelivery({ ...delivery, dueMs: Math.max(before.dueMs, work.nowMs) + BEHIND_MS })
+function postponeAfter(work: AlertTransaction, delivery: Delivery, before: Delivery): PreparedDelivery {
+  work.rows.updateDelivery({ ...delivery, dueMs: Math.max(before.dueMs, work.nowMs) + POSTPONE_MS })
   return AGAIN
 }
 
-function drop(work: Work, delivery: Delivery): Prepared {
+function drop(work: AlertTransaction, delivery: Delivery): PreparedDelivery {
   work.rows.updateDelivery({ ...delivery, state: 'dropped' })
   return AGAIN
 }
 
-function sentBefore({ frozen, progress }: Delivery): Sent | undefined {
+function partlySentMessage({ frozen, progress }: Delivery): OutgoingMessage | undefined {
   if (frozen === undefined || progress === undefined) return undefined
-  return parseJson(frozen) as Sent | undefined
+  return parseJson(frozen) as OutgoingMessage | undefined
 }
 
 /** The other paths by which an event may already have been sent. */
@@ -206,24 +214,24 @@ export type NotifiedElsewhere = {
    * Reports whether an event was sent from memory while the store was not writable. If not, the regular delivery takes
    * it over.
    */
-  readonly sentDirectly: (channel: string, fact: Fact) => boolean
+  readonly sentDirectly: (channel: string, fact: AlertEventIdentity) => boolean
 }
 
 /**
  * A delivery of this age was delayed by an outage of the daemon or the channel, so the other relay may have delivered
  * it already.
  */
-const OLD_MS = 60_000
+const RELAY_RECHECK_AGE_MS = 60_000
 
 /** Returns the keys of the events that the other relay must be asked about before they are sent. */
-function keysToAsk(work: Work, delivery: Delivery, { relay }: NotifiedElsewhere): readonly string[] {
+function keysToAsk(work: AlertTransaction, delivery: Delivery, { relay }: NotifiedElsewhere): readonly string[] {
   return hookEvents(work, delivery, relay)
     .filter(({ key }) => relay.verdict(key) === 'ask' || relay.verdict(key) === 'asking')
     .map(({ key }) => key)
 }
 
 /** Removes the events that were already sent by another path. Returns true if nothing is left to send. */
-function dropSentElsewhere(work: Work, delivery: Delivery, elsewhere: NotifiedElsewhere): boolean {
+function dropSentElsewhere(work: AlertTransaction, delivery: Delivery, elsewhere: NotifiedElsewhere): boolean {
   const { rows } = work
   const { relay, sentDirectly } = elsewhere
   const events = rows.deliveryEvents(delivery.id)
@@ -243,7 +251,7 @@ function dropSentElsewhere(work: Work, delivery: Delivery, elsewhere: NotifiedEl
     events.every((event) => event.incident !== incident || byOther.has(event.key) || directly.has(event.key)),
   )
   if (notified.length === 0) return false
-  addLines(work, notified, [{ kind: 'sent', sentence: sentenceOf(delivery.channel, byOther.size > 0) }])
+  addTimelineEntries(work, notified, [{ kind: 'sent', sentence: sentenceOf(delivery.channel, byOther.size > 0) }])
   if (notified.length < incidentsOf(events).length) {
     rows.removeDeliveryEvents(delivery.id, notified)
     return false
@@ -260,8 +268,8 @@ function sentenceOf(channel: string, byOther: boolean): string {
     : `It was delivered by ${channel} while the state could not be written.`
 }
 
-function hookEvents({ rows, nowMs }: Work, delivery: Delivery, relay: Relay): readonly AlertEvent[] {
-  if (!relay.isThere || nowMs - delivery.createdMs < OLD_MS) return []
+function hookEvents({ rows, nowMs }: AlertTransaction, delivery: Delivery, relay: Relay): readonly AlertEvent[] {
+  if (!relay.isThere || nowMs - delivery.createdMs < RELAY_RECHECK_AGE_MS) return []
   const events = rows.deliveryEvents(delivery.id).filter(({ kind }) => kind !== 'update')
   const fromHooks = new Set(
     rows

@@ -5,17 +5,17 @@ import type { KeyState, RelayAnswer, RelayPeer } from '../../../ports/relay-peer
  * The next step for an event: query the other relay (`ask`), wait for its response (`asking`), skip the event because
  * that relay has `delivered` it, or `deliver` it locally.
  */
-export type Verdict = 'ask' | 'asking' | 'delivered' | 'deliver'
+export type RelayVerdict = 'ask' | 'asking' | 'delivered' | 'deliver'
 
-const ANSWER_MS = 5_000
+const RESPONSE_TIMEOUT_MS = 5_000
 /** A relay that did not respond is not queried again for this long. Events are delivered locally in the meantime. */
 const NO_REPLY_PAUSE_MS = 30_000
 /** A cached response expires after this time. */
-const FRESH_MS = 60_000
+const CACHE_TTL_MS = 60_000
 const MAX_KEYS = 200
 const MAX_ANSWERS = 5_000
 
-type Known = { readonly delivered: boolean; readonly atMs: number }
+type CachedRelayAnswer = { readonly delivered: boolean; readonly atMs: number }
 
 /**
  * Queries the other relay and caches its responses. If there is no other relay or a query fails, events are delivered
@@ -24,7 +24,7 @@ type Known = { readonly delivered: boolean; readonly atMs: number }
 export class Relay {
   readonly #clock: Clock
   readonly #closing: AbortSignal
-  readonly #known = new Map<string, Known>()
+  readonly #known = new Map<string, CachedRelayAnswer>()
   readonly #asking = new Map<string, Promise<void>>()
   #peer: RelayPeer | undefined
   #skipUntilMs = Number.NEGATIVE_INFINITY
@@ -49,11 +49,11 @@ export class Relay {
     this.#skipUntilMs = Number.NEGATIVE_INFINITY
   }
 
-  verdict(key: string): Verdict {
+  verdict(key: string): RelayVerdict {
     if (this.#asking.has(key)) return 'asking'
     const nowMs = this.#clock.now().monoMs
     const known = this.#known.get(key)
-    if (known !== undefined && nowMs - known.atMs < FRESH_MS) return known.delivered ? 'delivered' : 'deliver'
+    if (known !== undefined && nowMs - known.atMs < CACHE_TTL_MS) return known.delivered ? 'delivered' : 'deliver'
     return this.#peer === undefined || nowMs < this.#skipUntilMs ? 'deliver' : 'ask'
   }
 
@@ -63,13 +63,13 @@ export class Relay {
     const fresh = wanted.filter((key) => !this.#asking.has(key))
     for (let at = 0; at < fresh.length; at += MAX_KEYS) {
       const part = fresh.slice(at, at + MAX_KEYS)
-      const answered = this.#learn(part)
+      const answered = this.#queryAndCache(part)
       for (const key of part) this.#asking.set(key, answered)
     }
     await Promise.all(wanted.map((key) => this.#asking.get(key)))
   }
 
-  async #learn(keys: readonly string[]): Promise<void> {
+  async #queryAndCache(keys: readonly string[]): Promise<void> {
     const states = await this.#ask(keys)
     const atMs = this.#clock.now().monoMs
     for (const key of keys) {
@@ -97,7 +97,7 @@ export class Relay {
   async #answerOf(peer: RelayPeer, keys: readonly string[]): Promise<RelayAnswer> {
     const ended = new AbortController()
     const giveUp = AbortSignal.any([ended.signal, this.#closing])
-    const late = this.#clock.sleep(ANSWER_MS * this.#clock.pace, giveUp).then((): RelayAnswer => NO_ANSWER)
+    const late = this.#clock.sleep(RESPONSE_TIMEOUT_MS * this.#clock.pace, giveUp).then((): RelayAnswer => NO_ANSWER)
     try {
       return await Promise.race([peer.ask(keys, giveUp), late])
     } catch {

@@ -1,33 +1,45 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Delivery, Incident } from '../../../core/alert-catalog/types.ts'
 import { compose, type NotifiedIncident } from '../../../core/alerts/delivery/compose.ts'
-import { waitMs } from '../../../core/alerts/delivery/outcome.ts'
-import { asState, isRepeated, MOMENT_MS, RESEND_END_MS, RESEND_MS } from '../../../core/alerts/delivery/states.ts'
+import { retryBackoffMs } from '../../../core/alerts/delivery/outcome.ts'
+import {
+  isRepeated,
+  ONE_TIME_ALERT_MS,
+  RESEND_MS,
+  RESEND_RESOLVED_MS,
+  withRoutingLabels,
+} from '../../../core/alerts/delivery/states.ts'
 import type { MessageAlert } from '../../../core/alerts/message.ts'
 import { receiversFor } from '../../../core/alerts/routing/routing.ts'
 import type { AlertStore } from '../../../ports/alert-store.ts'
 import type { ServerStatus } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { Notifier, StateServer } from '../../../ports/notifier.ts'
-import type { Ledger } from '../ledger.ts'
-import type { LogLevel, Setup } from '../parts.ts'
+import type { Notifier, StatefulServer } from '../../../ports/notifier.ts'
+import type { TransactionRunner } from '../ledger.ts'
+import type { AlertingSetup, LogLevel } from '../parts.ts'
 import { Sleeper } from '../sleeper.ts'
 
-export type RepeaterParts = HeldParts & {
-  readonly ledger: Ledger
+export type RepeaterParts = TrackedAlertsParts & {
+  readonly ledger: TransactionRunner
   readonly random: () => number
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
 /** The resend state of one server. All times are monotonic except `awaySinceMs`. */
-type Known = { isBusy: boolean; dueMs: number; failures: number; missed: number; awaySinceMs: number | undefined }
+type ServerResendState = {
+  isBusy: boolean
+  dueMs: number
+  failures: number
+  missed: number
+  awaySinceMs: number | undefined
+}
 
 /**
  * The interval for checking whether a server missed a message. It applies after each message for as long as a call can
  * take.
  */
-const LOOK_MS = 5_000
-const LATEST_ANSWER_MS = 90_000
+const CHECK_INTERVAL_MS = 5_000
+const MAX_RESPONSE_TIME_MS = 90_000
 /** The number of alerts per request. Prometheus' notifier uses 256 (`DefaultMaxBatchSize`). */
 const BATCH = 200
 /**
@@ -46,9 +58,9 @@ export class Repeater {
   readonly #parts: RepeaterParts
   readonly #notifier: () => Notifier
   readonly #onBack: () => void
-  readonly #held: HeldAlerts
+  readonly #held: TrackedAlerts
   readonly #sleeper: Sleeper
-  readonly #known = new WeakMap<StateServer, Known>()
+  readonly #known = new WeakMap<StatefulServer, ServerResendState>()
   readonly #stopping = new AbortController()
   #running: Promise<void> | undefined
   #sentMs = Number.NEGATIVE_INFINITY
@@ -59,7 +71,7 @@ export class Repeater {
     this.#parts = parts
     this.#notifier = notifier
     this.#onBack = onBack
-    this.#held = new HeldAlerts(channel, parts)
+    this.#held = new TrackedAlerts(channel, parts)
     this.#sleeper = new Sleeper(parts.clock)
   }
 
@@ -102,7 +114,7 @@ export class Repeater {
     await this.#running
   }
 
-  get #servers(): readonly StateServer[] {
+  get #servers(): readonly StatefulServer[] {
     return this.#notifier().servers ?? []
   }
 
@@ -115,23 +127,25 @@ export class Repeater {
       )
       return read.ok ? read.value : []
     }
-    await this.#careful(() => this.#held.readRecent(about, signal))
+    await this.#logErrors(() => this.#held.readRecent(about, signal))
     let readMs = Number.NEGATIVE_INFINITY
     while (!signal.aborted) {
       this.#sleeper.arm()
       if (clock.now().monoMs - readMs >= READ_EVERY_MS) {
         readMs = clock.now().monoMs
-        await this.#careful(() => this.#held.readFiring(signal))
+        await this.#logErrors(() => this.#held.readFiring(signal))
       }
-      const dueMs = this.#servers.map((server) => this.#look(server))
+      const dueMs = this.#servers.map((server) => this.#checkServer(server))
       const { monoMs } = clock.now()
-      const isQuiet = monoMs - this.#sentMs > LATEST_ANSWER_MS
-      await this.#sleeper.sleep(isQuiet ? Math.max(LOOK_MS, Math.min(monoMs + RESEND_MS, ...dueMs) - monoMs) : LOOK_MS)
+      const isQuiet = monoMs - this.#sentMs > MAX_RESPONSE_TIME_MS
+      await this.#sleeper.sleep(
+        isQuiet ? Math.max(CHECK_INTERVAL_MS, Math.min(monoMs + RESEND_MS, ...dueMs) - monoMs) : CHECK_INTERVAL_MS,
+      )
     }
   }
 
   /** Starts a resend if one is due, and returns the latest time at which to check the server again. */
-  #look(server: StateServer): number {
+  #checkServer(server: StatefulServer): number {
     const { monoMs: nowMs, wallMs } = this.#parts.clock.now()
     const known = this.#known.get(server) ?? {
       isBusy: false,
@@ -141,36 +155,36 @@ export class Repeater {
       awaySinceMs: undefined,
     }
     this.#known.set(server, known)
-    if (server.trouble !== undefined) this.#noteAway(server, known, wallMs)
+    if (server.trouble !== undefined) this.#recordAvailability(server, known, wallMs)
     const isBehind = server.missed !== known.missed && known.failures === 0
     if (known.isBusy || (known.dueMs > nowMs && !isBehind)) return known.dueMs
     known.isBusy = true
-    void this.#round(server, known).finally(() => {
+    void this.#resendAll(server, known).finally(() => {
       known.isBusy = false
     })
     return known.dueMs
   }
 
   /** Resends all alerts to one server. */
-  async #round(server: StateServer, known: Known): Promise<void> {
+  async #resendAll(server: StatefulServer, known: ServerResendState): Promise<void> {
     const { clock, random } = this.#parts
     const begunMs = clock.now().monoMs
     const { missed } = server
     const wasAway = known.failures > 0 || server.trouble !== undefined
-    if (await this.#careful(() => this.#pushAll(server))) {
+    if (await this.#logErrors(() => this.#pushAll(server))) {
       known.missed = missed
       known.failures = 0
       known.dueMs = begunMs + Math.min(RESEND_MS, server.forgetsMs / 4)
-      this.#noteAway(server, known, clock.now().wallMs)
+      this.#recordAvailability(server, known, clock.now().wallMs)
       if (wasAway) this.#onBack()
     } else {
       known.failures += 1
-      known.dueMs = clock.now().monoMs + Math.min(RESEND_MS, waitMs(known.failures, random()))
+      known.dueMs = clock.now().monoMs + Math.min(RESEND_MS, retryBackoffMs(known.failures, random()))
     }
   }
 
-  async #pushAll(server: StateServer): Promise<boolean> {
-    const keepEndMs = Math.max(RESEND_END_MS, server.forgetsMs)
+  async #pushAll(server: StatefulServer): Promise<boolean> {
+    const keepEndMs = Math.max(RESEND_RESOLVED_MS, server.forgetsMs)
     const { keys } = this.#held
     for (let at = 0; at < keys.length; at += BATCH) {
       const shown = this.#held.read(keys.slice(at, at + BATCH), keepEndMs)
@@ -183,7 +197,7 @@ export class Repeater {
    * Sends a batch and reports whether the server accepts alerts. A rejected batch is split, so that one invalid alert
    * does not block the others.
    */
-  async #push(server: StateServer, shown: readonly NotifiedIncident[], plain = false): Promise<boolean> {
+  async #push(server: StatefulServer, shown: readonly NotifiedIncident[], plain = false): Promise<boolean> {
     const { clock, setup } = this.#parts
     const delivery = { id: 0, createdMs: clock.now().wallMs, digest: false }
     const message = compose(delivery, shown, { thread: 'states', late: undefined }, setup().speaker)
@@ -196,7 +210,7 @@ export class Repeater {
   }
 
   /** Logs any error from `work`. These promises are not awaited, so an unhandled rejection would end the process. */
-  async #careful<T>(work: () => Promise<T>): Promise<T | undefined> {
+  async #logErrors<T>(work: () => Promise<T>): Promise<T | undefined> {
     try {
       return await work()
     } catch (error) {
@@ -206,7 +220,7 @@ export class Repeater {
     }
   }
 
-  #noteAway({ name, trouble }: StateServer, known: Known, wallMs: number): void {
+  #recordAvailability({ name, trouble }: StatefulServer, known: ServerResendState, wallMs: number): void {
     if ((trouble === undefined) === (known.awaySinceMs === undefined)) return
     known.awaySinceMs = trouble === undefined ? undefined : wallMs
     const { log } = this.#parts
@@ -219,34 +233,34 @@ export class Repeater {
   }
 }
 
-type HeldParts = {
+type TrackedAlertsParts = {
   readonly clock: Clock
   readonly store: AlertStore
-  readonly setup: () => Setup
+  readonly setup: () => AlertingSetup
 }
 
 /**
  * `shownUntilMs` is set for a one-off alert that expires by itself. `overSinceMs` is the time at which the alert was
  * first seen resolved. Both are monotonic.
  */
-type Held = { readonly incident: number; readonly shownUntilMs?: number; readonly overSinceMs?: number }
+type TrackedAlert = { readonly incident: number; readonly shownUntilMs?: number; readonly overSinceMs?: number }
 
 const PAGE = 100
 const MAX_DELIVERIES = 100
-const HAS: readonly Delivery['state'][] = ['delivered', 'merged', 'dropped']
+const COMPLETED_STATES: readonly Delivery['state'][] = ['delivered', 'merged', 'dropped']
 
 /**
  * Tracks which alerts a stateful channel holds, and for how long. Their content is read from the store at send time, so
  * ten thousand alerts use little memory. The reads use no transaction, because firing alerts must not expire just
  * because the disk is full.
  */
-class HeldAlerts {
+class TrackedAlerts {
   readonly #channel: string
-  readonly #parts: HeldParts
+  readonly #parts: TrackedAlertsParts
   /** The alerts, keyed as the server distinguishes them: by fingerprint, or by incident for a one-off alert. */
-  readonly #held = new Map<string, Held>()
+  readonly #held = new Map<string, TrackedAlert>()
 
-  constructor(channel: string, parts: HeldParts) {
+  constructor(channel: string, parts: TrackedAlertsParts) {
     this.#channel = channel
     this.#parts = parts
   }
@@ -295,7 +309,8 @@ class HeldAlerts {
       const page = store.listIncidents({ status: 'firing', limit: PAGE, beforeId })
       for (const incident of page) {
         const { fingerprint, id } = incident
-        if (this.#isNewer(fingerprint, id) && this.#isHere(incident)) this.#held.set(fingerprint, { incident: id })
+        if (this.#isNewer(fingerprint, id) && this.#belongsOnChannel(incident))
+          this.#held.set(fingerprint, { incident: id })
       }
       const last = page.at(-1)
       if (last === undefined || page.length < PAGE) return
@@ -316,8 +331,8 @@ class HeldAlerts {
       const page = store.listDeliveries({ channel: this.#channel, states: ['delivered'], limit: PAGE, beforeId })
       for (const { id, deliveredMs = 0 } of page) {
         const ageMs = wallMs - deliveredMs
-        if (ageMs > MOMENT_MS + RESEND_END_MS) return
-        for (const incident of about(id)) this.#addRecent(incident, monoMs + MOMENT_MS - ageMs)
+        if (ageMs > ONE_TIME_ALERT_MS + RESEND_RESOLVED_MS) return
+        for (const incident of about(id)) this.#addRecent(incident, monoMs + ONE_TIME_ALERT_MS - ageMs)
       }
       const last = page.at(-1)
       if (last === undefined || page.length < PAGE) return
@@ -359,17 +374,17 @@ class HeldAlerts {
     if (isOver && shownUntilMs === undefined) this.#held.set(key, { ...held, overSinceMs })
     const state = shownUntilMs === undefined ? undefined : { isMoment: true, forMs: shownUntilMs - nowMs }
     const event = incident.status
-    return [{ incident: asState(incident), event, story: [], folded: 0, state }]
+    return [{ incident: withRoutingLabels(incident), event, story: [], folded: 0, state }]
   }
 
   /**
    * Reports whether an incident belongs on this channel. That includes a channel that never had a message about it but
    * is now first in its chain, because the channel may be new or renamed.
    */
-  #isHere(incident: Incident): boolean {
+  #belongsOnChannel(incident: Incident): boolean {
     if (!isRepeated(incident)) return false
     const deliveries = this.#deliveriesOf(incident.id)
-    if (deliveries.length > 0) return deliveries.some(({ state }) => HAS.includes(state))
+    if (deliveries.length > 0) return deliveries.some(({ state }) => COMPLETED_STATES.includes(state))
     if (!incident.told || incident.muted !== undefined) return false
     const { routing, receiver } = this.#parts.setup()
     return receiversFor(routing, incident).some((name) => receiver(name)?.chain[0]?.includes(this.#channel))

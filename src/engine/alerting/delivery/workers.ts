@@ -1,23 +1,23 @@
 import { canaryMessage } from '../../../core/alerts/delivery/compose.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Notifier } from '../../../ports/notifier.ts'
-import type { Ledger, Work } from '../ledger.ts'
-import type { Setup } from '../parts.ts'
+import type { AlertTransaction, TransactionRunner } from '../ledger.ts'
+import type { AlertingSetup } from '../parts.ts'
 import { ChannelWorker, callNotifier, type WorkerParts } from './channel-worker.ts'
-import type { GoneChannels } from './dead-letters.ts'
+import type { RemovedChannels } from './dead-letters.ts'
 import type { DirectJob } from './direct.ts'
 
-type WorkersParts = WorkerParts & { readonly gone: GoneChannels; readonly onGone: () => void }
+type WorkersParts = WorkerParts & { readonly gone: RemovedChannels; readonly onGone: () => void }
 
 /** Container engines kill a process ten seconds after asking it to stop. */
-const STOP_PATIENCE_MS = 5_000
+const STOP_TIMEOUT_MS = 5_000
 
 /** Runs one worker per channel, and starts and stops workers as the configuration changes. */
 export class Workers {
   readonly #parts: WorkersParts
   readonly #workers = new Map<string, ChannelWorker>()
   /** The pending shutdowns of removed workers and replaced notifiers. */
-  readonly #leaving = new Set<Promise<void>>()
+  readonly #pendingShutdowns = new Set<Promise<void>>()
   readonly #giveUp = new AbortController()
 
   constructor(parts: WorkersParts) {
@@ -37,7 +37,7 @@ export class Workers {
   }
 
   /** Starts, updates and stops workers to match the configuration. `kept` holds the stored health of each channel. */
-  use(setup: Setup, kept: ReadonlyMap<string, unknown>): void {
+  use(setup: AlertingSetup, kept: ReadonlyMap<string, unknown>): void {
     for (const policy of setup.policy.channels) {
       const notifier = setup.notifier(policy.name)
       if (notifier === undefined) continue
@@ -47,7 +47,7 @@ export class Workers {
       else {
         const before = worker.notifier
         const unused = worker.use(policy, notifier)
-        this.#leave(before === notifier ? unused : unused.then(() => before.close()))
+        this.#trackShutdown(before === notifier ? unused : unused.then(() => before.close()))
       }
     }
     for (const [name, worker] of this.#workers) if (!setup.isThere(name)) this.#end(name, worker)
@@ -65,7 +65,7 @@ export class Workers {
     if (signal.aborted) this.#giveUp.abort()
     else signal.addEventListener('abort', () => this.#giveUp.abort(), { once: true, signal: ended.signal })
     const waiting = new Set<string>()
-    void this.#losePatience(waiting, ended.signal)
+    void this.#abortAfterTimeout(waiting, ended.signal)
     const stopped = [...this.#workers].map(async ([name, worker]) => {
       waiting.add(name)
       await worker.stop(this.#giveUp.signal)
@@ -74,15 +74,15 @@ export class Workers {
     await Promise.all(stopped)
     const closed = Promise.all([
       ...[...this.#workers.values()].map(({ notifier }) => notifier.close()),
-      ...this.#leaving,
+      ...this.#pendingShutdowns,
     ])
     await Promise.race([closed, aborted])
     ended.abort()
   }
 
-  async #losePatience(waiting: ReadonlySet<string>, ended: AbortSignal): Promise<void> {
+  async #abortAfterTimeout(waiting: ReadonlySet<string>, ended: AbortSignal): Promise<void> {
     const { clock, log } = this.#parts
-    await clock.sleep(STOP_PATIENCE_MS * clock.pace, ended)
+    await clock.sleep(STOP_TIMEOUT_MS * clock.pace, ended)
     if (ended.aborted || this.#giveUp.signal.aborted) return
     const late = [...waiting].join(', ')
     if (late !== '')
@@ -90,7 +90,7 @@ export class Workers {
     this.#giveUp.abort()
   }
 
-  #begin(setup: Setup, name: string, notifier: Notifier, kept: unknown): void {
+  #begin(setup: AlertingSetup, name: string, notifier: Notifier, kept: unknown): void {
     const policy = setup.channel(name)
     if (policy === undefined) return
     const worker = new ChannelWorker(policy, notifier, this.#parts)
@@ -106,19 +106,19 @@ export class Workers {
     this.#workers.delete(name)
     const ended = worker
       .stop(this.#giveUp.signal)
-      .then(() => takeBackAll(worker.notifier, this.#parts, this.#giveUp.signal))
+      .then(() => withdrawOpenMessages(worker.notifier, this.#parts, this.#giveUp.signal))
       .then(() => worker.notifier.close())
       .then(() => {
         if (this.#workers.has(name)) return
         this.#parts.gone.add(name)
         this.#parts.onGone()
       })
-    this.#leave(ended)
+    this.#trackShutdown(ended)
   }
 
-  #leave(leaving: Promise<void>): void {
-    const tracked = leaving.catch(() => undefined).finally(() => this.#leaving.delete(tracked))
-    this.#leaving.add(tracked)
+  #trackShutdown(leaving: Promise<void>): void {
+    const tracked = leaving.catch(() => undefined).finally(() => this.#pendingShutdowns.delete(tracked))
+    this.#pendingShutdowns.add(tracked)
   }
 }
 
@@ -128,9 +128,9 @@ const MAX_FIRING = 1_000
  * Withdraws the open messages of a channel that is being removed. Some services repeat a message until it is
  * acknowledged, and it could not be cancelled later.
  */
-async function takeBackAll(
+async function withdrawOpenMessages(
   notifier: Notifier,
-  { ledger, clock }: { readonly ledger: Ledger; readonly clock: Clock },
+  { ledger, clock }: { readonly ledger: TransactionRunner; readonly clock: Clock },
   stop: AbortSignal,
 ): Promise<void> {
   if (notifier.edits !== 'end') return
@@ -144,7 +144,7 @@ async function takeBackAll(
   for (const edit of refs) await callNotifier(notifier, { message, plain: true, edit, update: true }, clock, stop)
 }
 
-function forgetOpen({ rows }: Work, channel: string): readonly string[] {
+function forgetOpen({ rows }: AlertTransaction, channel: string): readonly string[] {
   const refs: string[] = []
   for (const { id } of rows.firingIncidents(0, MAX_FIRING)) {
     for (let shown = rows.messageOf(channel, id); shown !== undefined; shown = rows.messageOf(channel, id)) {

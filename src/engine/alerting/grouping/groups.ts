@@ -6,12 +6,12 @@ import {
   type Incident,
 } from '../../../core/alert-catalog/types.ts'
 import { isWorthNotifying } from '../../../core/alerts/delivery/events.ts'
-import { eventKey, eventOf, isFromHook, notifiedNow } from '../../../core/alerts/incidents/incident.ts'
+import { eventKey, eventOf, isFromHook, markNotified } from '../../../core/alerts/incidents/incident.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { muted, whyMuted } from '../../../core/alerts/routing/muting.ts'
 import { groupOf, isQuiet, nextMinuteMs, receiversFor } from '../../../core/alerts/routing/routing.ts'
 import type { Relay } from '../delivery/relay.ts'
-import { addLines, type Work } from '../ledger.ts'
+import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
 import { announceUpdate, openNotifications } from './notifications.ts'
 
 // An event is held for each of its receivers (`announce`) until its group is due (`flushDue`).
@@ -19,13 +19,13 @@ import { announceUpdate, openNotifications } from './notifications.ts'
 /**
  * Holds an event for each of its receivers until the group wait, quiet hours or the wait for the other relay is over.
  */
-export function announce(work: Work, incident: Incident, kind: AlertEventKind, atMs: number): void {
+export function announce(work: AlertTransaction, incident: Incident, kind: AlertEventKind, atMs: number): void {
   if (kind === 'update') return announceUpdate(work, incident)
   const event = eventOf(incident, kind, atMs)
   for (const receiver of receiversOf(work, incident, kind)) hold(work, receiver, incident, event)
 }
 
-function hold(work: Work, receiver: string, incident: Incident, event: AlertEvent): void {
+function hold(work: AlertTransaction, receiver: string, incident: Incident, event: AlertEvent): void {
   const { nowMs, setup } = work
   const { policy } = setup
   const { severity } = incident
@@ -45,7 +45,7 @@ function hold(work: Work, receiver: string, incident: Incident, event: AlertEven
 }
 
 /** Returns the time at which the current quiet hours end. */
-export function quietEndMs({ nowMs, setup }: Work): number {
+export function quietEndMs({ nowMs, setup }: AlertTransaction): number {
   return nextMinuteMs(setup.policy.quietHours?.toMinute ?? 0, setup.quietMinute(nowMs), nowMs)
 }
 
@@ -53,7 +53,7 @@ export function quietEndMs({ nowMs, setup }: Work): number {
  * Returns the receivers of an event. A resolution also goes to every receiver that was notified of the alert, at any
  * severity.
  */
-function receiversOf({ rows, setup }: Work, incident: Incident, kind: AlertEventKind): readonly string[] {
+function receiversOf({ rows, setup }: AlertTransaction, incident: Incident, kind: AlertEventKind): readonly string[] {
   const receivers = receiversFor(setup.routing, incident)
   if (kind !== 'resolved') return receivers
   const keys = [
@@ -69,7 +69,7 @@ function receiversOf({ rows, setup }: Work, incident: Incident, kind: AlertEvent
 /** The maximum number of events that one transaction processes. */
 const MAX_FLUSHED = 100
 
-export type Flushed = {
+export type FlushResult = {
   /** True if more events may be due. */
   readonly more: boolean
   /** The keys of events that the other relay must be asked about first. */
@@ -77,7 +77,7 @@ export type Flushed = {
 }
 
 /** Creates notifications for the held events whose wait is over. */
-export function flushDue(work: Work, relay: Relay): Flushed {
+export function flushDue(work: AlertTransaction, relay: Relay): FlushResult {
   const limit = MAX_FLUSHED + relay.asking
   const due = work.rows.dueHeld(work.nowMs, limit)
   const ask: string[] = []
@@ -108,7 +108,7 @@ function groupsOf(due: readonly HeldEvent[]): Iterable<readonly HeldEvent[]> {
 }
 
 /** Routes events again after their receiver was removed from the configuration. */
-function reroute(work: Work, held: readonly HeldEvent[]): void {
+function reroute(work: AlertTransaction, held: readonly HeldEvent[]): void {
   work.rows.removeHeld(held.map(({ id }) => id))
   for (const { incident: id, kind, atMs } of held) {
     for (const incident of work.rows.incidents([id])) announce(work, incident, kind, atMs)
@@ -117,19 +117,19 @@ function reroute(work: Work, held: readonly HeldEvent[]): void {
 
 /** Flushes one group. `waiting` is the number of events that stay held until the other relay responds. */
 function flushGroup(
-  work: Work,
+  work: AlertTransaction,
   receiver: ReceiverPolicy,
   held: readonly HeldEvent[],
   relay: Relay,
 ): { readonly ask: readonly string[]; readonly waiting: number } {
-  const incidents = new Map(heardIncidents(work, held).map((incident) => [incident.id, incident]))
+  const incidents = new Map(loadWithMuting(work, held).map((incident) => [incident.id, incident]))
   const done: number[] = []
   const ask: string[] = []
   let waiting = 0
   const toSend: AlertEvent[] = []
   for (const event of held) {
     const incident = incidents.get(event.incident)
-    if (incident === undefined || !isStillNews(work, receiver, event, incident, held)) {
+    if (incident === undefined || !isStillRelevant(work, receiver, event, incident, held)) {
       done.push(event.id)
       continue
     }
@@ -157,7 +157,7 @@ function flushGroup(
 }
 
 /** Loads the incidents of these events and re-evaluates whether they are muted. */
-function heardIncidents(work: Work, held: readonly HeldEvent[]): readonly Incident[] {
+function loadWithMuting(work: AlertTransaction, held: readonly HeldEvent[]): readonly Incident[] {
   return work.rows.incidents([...new Set(held.map(({ incident }) => incident))]).map((incident) => {
     if (incident.status === 'resolved' && incident.told) return incident
     const cause = work.muting.causeOf(work.rows, incident, work.nowMs)
@@ -167,7 +167,7 @@ function heardIncidents(work: Work, held: readonly HeldEvent[]): readonly Incide
     if (next === incident) return incident
     work.rows.updateIncident(next)
     work.muting.note(next)
-    addLines(work, incident.id, [
+    addTimelineEntries(work, incident.id, [
       cause === undefined
         ? { kind: 'unmuted', sentence: 'It is no longer muted.' }
         : { kind: 'muted', sentence: whyMuted(cause) },
@@ -176,8 +176,8 @@ function heardIncidents(work: Work, held: readonly HeldEvent[]): readonly Incide
   })
 }
 
-function isStillNews(
-  { rows }: Work,
+function isStillRelevant(
+  { rows }: AlertTransaction,
   receiver: ReceiverPolicy,
   event: AlertEvent,
   incident: Incident,
@@ -190,14 +190,16 @@ function isStillNews(
   return isWorthNotifying(event, incident, endIsSent)
 }
 
-function staysQuiet({ nowMs, setup }: Work, { severity }: Incident): boolean {
+function staysQuiet({ nowMs, setup }: AlertTransaction, { severity }: Incident): boolean {
   return isQuiet(setup.policy.quietHours, severity, setup.quietMinute(nowMs))
 }
 
 /** Marks an incident as notified although the other relay delivered it, so that its resolution is sent too. */
-function sentByOtherRelay(work: Work, incident: Incident, event: AlertEvent): void {
-  addLines(work, incident.id, [{ kind: 'sent', sentence: `The other relay has delivered it (${event.kind}).` }])
-  if (!incident.told) work.rows.updateIncident(notifiedNow(incident, work.setup.policy.remindEveryMs, work.nowMs))
+function sentByOtherRelay(work: AlertTransaction, incident: Incident, event: AlertEvent): void {
+  addTimelineEntries(work, incident.id, [
+    { kind: 'sent', sentence: `The other relay has delivered it (${event.kind}).` },
+  ])
+  if (!incident.told) work.rows.updateIncident(markNotified(incident, work.setup.policy.remindEveryMs, work.nowMs))
 }
 
 function eventOnly({ incident, kind, atMs, key }: HeldEvent): AlertEvent {

@@ -7,13 +7,25 @@ import type {
   Incident,
   Notification,
 } from '../../../core/alert-catalog/types.ts'
-import { firstLast, moveOf, type Post, postsOf, stepAfter } from '../../../core/alerts/delivery/chain.ts'
-import { chunksOf, incidentsOf, isWorthNotifying, priorityOf, URGENT } from '../../../core/alerts/delivery/events.ts'
-import { dead } from '../../../core/alerts/delivery/outcome.ts'
-import { eventKey, eventOf, loudest, notifiedNow } from '../../../core/alerts/incidents/incident.ts'
+import {
+  type ChainTarget,
+  chainTargetsOf,
+  lastImmediateStep,
+  nextChainMove,
+  stepAfter,
+} from '../../../core/alerts/delivery/chain.ts'
+import {
+  chunksOf,
+  incidentsOf,
+  isWorthNotifying,
+  priorityOf,
+  URGENT_PRIORITY,
+} from '../../../core/alerts/delivery/events.ts'
+import { toDeadLetter } from '../../../core/alerts/delivery/outcome.ts'
+import { eventKey, eventOf, highestSeverity, markNotified } from '../../../core/alerts/incidents/incident.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
-import { list, spell } from '../../../core/phrase.ts'
-import { addLines, type Work } from '../ledger.ts'
+import { durationText, list } from '../../../core/phrase.ts'
+import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
 
 // A notification takes a group of events through a receiver's escalation chain. It queues a delivery for each channel
 // of a step, and is reviewed whenever a delivery ends or the step times out.
@@ -26,7 +38,7 @@ const UPLINK_DOWN: OwnAlertName = 'WatchdogUplinkDown'
 
 /** Starts the receiver's escalation chain for a group of events, and marks their incidents as notified. */
 export function openNotifications(
-  work: Work,
+  work: AlertTransaction,
   group: Group,
   events: readonly AlertEvent[],
   incidents: ReadonlyMap<number, Incident>,
@@ -35,23 +47,23 @@ export function openNotifications(
     const about = incidentsOf(chunk).flatMap((id) => incidents.get(id) ?? [])
     openNotification(work, group, chunk, about)
     for (const incident of about) {
-      work.rows.updateIncident(notifiedNow(incident, work.setup.policy.remindEveryMs, work.nowMs))
+      work.rows.updateIncident(markNotified(incident, work.setup.policy.remindEveryMs, work.nowMs))
     }
   }
 }
 
 function openNotification(
-  work: Work,
+  work: AlertTransaction,
   { receiver, group, digest }: Group,
   events: readonly AlertEvent[],
   about: readonly Incident[],
 ): void {
   const { isThere } = work.setup
-  const severity = loudest(about.map((incident) => incident.severity))
-  const reached = firstLast(receiver, severity, reachedStep(work, receiver.name, events))
-  const first = postsOf(receiver, 0, reached, isThere)
+  const severity = highestSeverity(about.map((incident) => incident.severity))
+  const reached = lastImmediateStep(receiver, severity, reachedStep(work, receiver.name, events))
+  const first = chainTargetsOf(receiver, 0, reached, isThere)
   const step = first.length > 0 ? reached : (stepAfter(receiver, reached, isThere) ?? reached)
-  const posts = withLocal(work, first.length > 0 ? first : postsOf(receiver, step, step, isThere), about)
+  const posts = withLocal(work, first.length > 0 ? first : chainTargetsOf(receiver, step, step, isThere), about)
   const next = stepAfter(receiver, step, isThere)
   const notification = work.rows.insertNotification(
     {
@@ -68,11 +80,15 @@ function openNotification(
   )
   if (posts.length === 0) return leaveUndelivered(work, notification, receiver, events, about)
   // Every channel already has these events from another receiver, so no delivery result will trigger a review.
-  if (post(work, notification, posts, events, about) === 0) reviewNotification(work, notification.id)
+  if (queueDeliveries(work, notification, posts, events, about) === 0) reviewNotification(work, notification.id)
 }
 
 /** Adds all local channels for an alert about the watchdog's own uplink, because only they can deliver it. */
-function withLocal({ setup }: Work, posts: readonly Post[], about: readonly Incident[]): readonly Post[] {
+function withLocal(
+  { setup }: AlertTransaction,
+  posts: readonly ChainTarget[],
+  about: readonly Incident[],
+): readonly ChainTarget[] {
   if (!about.some(({ source, labels }) => source === 'own' && labels.alertname === UPLINK_DOWN)) return posts
   const local = setup.policy.channels.filter(
     ({ name, local: isLocal }) => isLocal && setup.isThere(name) && !posts.some(({ channel }) => channel === name),
@@ -81,7 +97,7 @@ function withLocal({ setup }: Work, posts: readonly Post[], about: readonly Inci
 }
 
 /** Returns the escalation step that the firing alerts reached, so that their resolution goes equally far. */
-function reachedStep({ listDeliveries }: Work, receiver: string, events: readonly AlertEvent[]): number {
+function reachedStep({ listDeliveries }: AlertTransaction, receiver: string, events: readonly AlertEvent[]): number {
   let reached = 0
   for (const incident of incidentsOf(events.filter(({ kind }) => kind === 'resolved'))) {
     for (const delivery of listDeliveries({ incident, limit: MAX_DELIVERIES })) {
@@ -93,41 +109,41 @@ function reachedStep({ listDeliveries }: Work, receiver: string, events: readonl
 
 /** Records a dead letter for a receiver that no longer has any configured channel. */
 function leaveUndelivered(
-  work: Work,
+  work: AlertTransaction,
   notification: Notification,
   receiver: ReceiverPolicy,
   events: readonly AlertEvent[],
   about: readonly Incident[],
 ): void {
   const channel = receiver.chain.flat()[0] ?? NO_CHANNEL
-  const why = `${NO_CHANNEL_OF} ${receiver.name} is configured.`
+  const why = `${NO_CHANNEL_PREFIX} ${receiver.name} is configured.`
   const fresh = { ...newDelivery(work, notification, channel, 0, events, about), state: 'queued' as const }
   const delivery = work.rows.insertDelivery(fresh, events)
-  if (delivery !== undefined) return bury(work, delivery, 'channel-gone', why)
-  addLines(
+  if (delivery !== undefined) return moveToDeadLetters(work, delivery, 'channel-gone', why)
+  addTimelineEntries(
     work,
     about.map(({ id }) => id),
     [{ kind: 'failed', sentence: why }],
   )
 }
 
-const HAS: readonly (DeliveryState | undefined)[] = ['delivered', 'dropped']
-const BEGINS: readonly AlertEventKind[] = ['firing', 'escalated', 'reminder']
+const COMPLETED_STATES: readonly (DeliveryState | undefined)[] = ['delivered', 'dropped']
+const FIRING_EVENT_KINDS: readonly AlertEventKind[] = ['firing', 'escalated', 'reminder']
 const MAX_STEPS = 50
 
 /** Advances the escalation chains whose next step is due. Returns true if more may be due. */
-export function takeSteps(work: Work): boolean {
+export function escalateDue(work: AlertTransaction): boolean {
   const due = work.rows.dueNotifications(work.nowMs, MAX_STEPS)
   for (const { id } of due) reviewNotification(work, id)
   return due.length === MAX_STEPS
 }
 
-export function reviewNotificationsOf(work: Work, incident: number): void {
+export function reviewNotificationsOf(work: AlertTransaction, incident: number): void {
   for (const { id } of work.rows.openNotificationsOf(incident)) reviewNotification(work, id)
 }
 
 /** Decides whether a notification is confirmed, escalates by one step, or has exhausted its chain. */
-export function reviewNotification(work: Work, id: number): void {
+export function reviewNotification(work: AlertTransaction, id: number): void {
   const notification = work.rows.notification(id)
   if (notification?.state !== 'open') return
   const { rows, setup, nowMs } = work
@@ -136,26 +152,26 @@ export function reviewNotification(work: Work, id: number): void {
   const about = rows.incidents(incidentsOf(events))
   const deliveries = rows.deliveriesOf(id)
   const nextStep = stepAfter(receiver, notification.step, setup.isThere)
-  const begun = begunAndOn(events, about)
-  const move = moveOf({
+  const begun = stillFiringIncidents(events, about)
+  const move = nextChainMove({
     notification,
     deliveries,
     nextStep,
     loops: setup.loops,
-    elsewhere: receiver !== undefined && isElsewhere(work, notification, receiver, events, about, deliveries),
+    elsewhere: receiver !== undefined && wasDeliveredElsewhere(work, notification, receiver, events, about, deliveries),
     waitsForPerson: receiver?.until === 'acknowledged' && begun.some((each) => each.acknowledged === undefined),
     acknowledged: begun.length > 0 && begun.every((each) => each.acknowledged !== undefined),
     nowMs,
   })
-  if (move === 'wait') return restUntilOutcome(work, notification, nextStep)
+  if (move === 'wait') return clearPastDueTime(work, notification, nextStep)
   if (move !== 'next-step' || receiver === undefined || nextStep === undefined) {
     return rows.updateNotification(ended(notification, move === 'confirmed' ? 'confirmed' : 'exhausted'))
   }
-  takeStep(work, notification, receiver, nextStep, events, about)
+  escalateToStep(work, notification, receiver, nextStep, events, about)
 }
 
-function takeStep(
-  work: Work,
+function escalateToStep(
+  work: AlertTransaction,
   notification: Notification,
   receiver: ReceiverPolicy,
   step: number,
@@ -171,19 +187,23 @@ function takeStep(
     nextStepMs: further === undefined ? undefined : nowMs + receiver.escalateAfterMs,
   }
   rows.updateNotification(next)
-  const posts = postsOf(receiver, step, step, setup.isThere)
+  const posts = chainTargetsOf(receiver, step, step, setup.isThere)
   const names = list(posts.map(({ channel }) => channel))
-  const waited = spell(nowMs - notification.createdMs)
-  addLines(
+  const waited = durationText(nowMs - notification.createdMs)
+  addTimelineEntries(
     work,
     about.map(({ id }) => id),
     [{ kind: 'failed', sentence: `Not confirmed after ${waited}, so it is escalated to ${names}.` }],
   )
-  post(work, next, posts, events, about)
+  queueDeliveries(work, next, posts, events, about)
 }
 
 /** Clears a past due time if no step is left, so that the notification is not selected as due forever. */
-function restUntilOutcome({ rows, nowMs }: Work, notification: Notification, nextStep: number | undefined): void {
+function clearPastDueTime(
+  { rows, nowMs }: AlertTransaction,
+  notification: Notification,
+  nextStep: number | undefined,
+): void {
   if (nextStep !== undefined || notification.nextStepMs === undefined || notification.nextStepMs > nowMs) return
   const { nextStepMs: _, ...rest } = notification
   rows.updateNotification(rest)
@@ -195,8 +215,8 @@ function ended(notification: Notification, state: 'confirmed' | 'exhausted'): No
 }
 
 /** Returns the incidents that these events report as firing, and that are still firing and not muted. */
-function begunAndOn(events: readonly AlertEvent[], about: readonly Incident[]): readonly Incident[] {
-  const begun = new Set(events.filter(({ kind }) => BEGINS.includes(kind)).map(({ incident }) => incident))
+function stillFiringIncidents(events: readonly AlertEvent[], about: readonly Incident[]): readonly Incident[] {
+  const begun = new Set(events.filter(({ kind }) => FIRING_EVENT_KINDS.includes(kind)).map(({ incident }) => incident))
   return about.filter(({ id, status, muted }) => begun.has(id) && status === 'firing' && muted === undefined)
 }
 
@@ -204,8 +224,8 @@ function begunAndOn(events: readonly AlertEvent[], about: readonly Incident[]): 
  * Reports whether a channel in the chain so far has delivered all these events on behalf of another receiver. A
  * delivered resolution covers all events of its incident.
  */
-function isElsewhere(
-  work: Work,
+function wasDeliveredElsewhere(
+  work: AlertTransaction,
   notification: Notification,
   receiver: ReceiverPolicy,
   events: readonly AlertEvent[],
@@ -213,10 +233,10 @@ function isElsewhere(
   deliveries: readonly Delivery[],
 ): boolean {
   const { rows, setup } = work
-  const has = (channel: string, key: string) => HAS.includes(rows.keyOn(channel, key))
+  const has = (channel: string, key: string) => COMPLETED_STATES.includes(rows.keyOn(channel, key))
   if (events.length === 0 || deliveries.some(({ state }) => state === 'delivered')) return false
   const own = new Set(deliveries.map(({ channel }) => channel))
-  const others = postsOf(receiver, 0, notification.step, setup.isThere).filter(
+  const others = chainTargetsOf(receiver, 0, notification.step, setup.isThere).filter(
     ({ channel }) => !own.has(channel) && !setup.loops(channel),
   )
   return others.some(({ channel }) =>
@@ -230,15 +250,15 @@ function isElsewhere(
 /**
  * Queues one delivery per channel, without the events that the channel already has. Returns the number of deliveries.
  */
-function post(
-  work: Work,
+function queueDeliveries(
+  work: AlertTransaction,
   notification: Notification,
-  posts: readonly Post[],
+  posts: readonly ChainTarget[],
   events: readonly AlertEvent[],
   about: readonly Incident[],
 ): number {
   let made = 0
-  const all = withEnds(events, about)
+  const all = withResolutions(events, about)
   for (const { channel, step } of posts) {
     const toSend = worthSendingOn(work, channel, all, about)
     if (toSend.length === 0) continue
@@ -246,13 +266,13 @@ function post(
     const delivery = work.rows.insertDelivery(fresh, toSend)
     if (delivery === undefined) continue
     made += 1
-    work.after(() => work.effects.wakeChannel(channel, delivery.priority <= URGENT))
+    work.after(() => work.effects.wakeChannel(channel, delivery.priority <= URGENT_PRIORITY))
   }
   return made
 }
 
 function newDelivery(
-  { nowMs, setup }: Work,
+  { nowMs, setup }: AlertTransaction,
   notification: Notification,
   channel: string,
   step: number,
@@ -281,7 +301,7 @@ function newDelivery(
 }
 
 /** Adds the resolutions of incidents that have already ended, so that they are not sent again in a separate message. */
-function withEnds(events: readonly AlertEvent[], about: readonly Incident[]): readonly AlertEvent[] {
+function withResolutions(events: readonly AlertEvent[], about: readonly Incident[]): readonly AlertEvent[] {
   const ends = about
     .filter(({ status, muted }) => status === 'resolved' && muted === undefined)
     .map((incident) => eventOf(incident, 'resolved', incident.endsMs ?? incident.updatedMs))
@@ -290,7 +310,7 @@ function withEnds(events: readonly AlertEvent[], about: readonly Incident[]): re
 
 /** Drops the events of incidents whose resolution is already queued or delivered on this channel. */
 function worthSendingOn(
-  { rows }: Work,
+  { rows }: AlertTransaction,
   channel: string,
   events: readonly AlertEvent[],
   about: readonly Incident[],
@@ -309,13 +329,13 @@ function worthSendingOn(
 /** Changes within this time are combined into one edit. */
 const EDIT_DELAY_MS = 3_000
 /** Edits have no receiver, because they go to every channel that shows a message about the incident. */
-const NOBODY = ''
+const NO_RECEIVER = ''
 
 /**
  * Queues an edit of each message that shows an incident, on channels that support editing. The edit covers all
  * incidents of the message, and is skipped if a queued message will cover it. `only` limits this to one channel.
  */
-export function announceUpdate(work: Work, incident: Incident, only?: string): void {
+export function announceUpdate(work: AlertTransaction, incident: Incident, only?: string): void {
   const { rows, setup, nowMs } = work
   let notification: Notification | undefined
   for (const { name } of setup.policy.channels) {
@@ -323,11 +343,11 @@ export function announceUpdate(work: Work, incident: Incident, only?: string): v
     const shown = edits === false ? undefined : rows.messageOf(name, incident.id)
     if (shown === undefined || rows.queuedAbout(name, [incident.id], 0, 1).length > 0) continue
     const all = rows.incidents(shown.incidents)
-    if (edits === 'end' && all.some(needsSomebody)) continue
+    if (edits === 'end' && all.some(needsAcknowledgement)) continue
     const events = all.map((each) => eventOf(each, 'update', nowMs))
     notification ??= rows.insertNotification(
       {
-        receiver: NOBODY,
+        receiver: NO_RECEIVER,
         group: 'update',
         step: 0,
         severity: incident.severity,
@@ -341,7 +361,7 @@ export function announceUpdate(work: Work, incident: Incident, only?: string): v
       {
         notification: notification.id,
         channel: name,
-        receiver: NOBODY,
+        receiver: NO_RECEIVER,
         step: 0,
         severity: incident.severity,
         priority: priorityOf([{ kind: 'update', severity: incident.severity }], false),
@@ -359,32 +379,32 @@ export function announceUpdate(work: Work, incident: Incident, only?: string): v
   }
 }
 
-function needsSomebody({ status, acknowledged }: Incident): boolean {
+function needsAcknowledgement({ status, acknowledged }: Incident): boolean {
   return status === 'firing' && acknowledged === undefined
 }
 
 /** The placeholder channel name that is used if no channel is configured. */
 export const NO_CHANNEL = 'none'
 /** Stored dead letters are recognized by this text, so it must not change. */
-const NO_CHANNEL_OF = 'No channel of the receiver'
+const NO_CHANNEL_PREFIX = 'No channel of the receiver'
 
 /**
  * Reports whether a dead letter never had a channel. The name is not enough, because a real channel may be called
  * `none`.
  */
 export function hadNoChannel({ channel, lastError }: Delivery): boolean {
-  return channel === NO_CHANNEL && lastError?.sentence.startsWith(NO_CHANNEL_OF) === true
+  return channel === NO_CHANNEL && lastError?.sentence.startsWith(NO_CHANNEL_PREFIX) === true
 }
 
 /**
  * Turns a delivery into a dead letter, records the reason in the timeline, and lets the next escalation step take over.
  */
-export function bury(work: Work, delivery: Delivery, code: string, sentence: string): void {
-  const letter = dead(delivery, code, sentence)
+export function moveToDeadLetters(work: AlertTransaction, delivery: Delivery, code: string, sentence: string): void {
+  const letter = toDeadLetter(delivery, code, sentence)
   work.rows.updateDelivery(letter)
   const isNobodys = hadNoChannel(letter)
   const line = isNobodys ? sentence : `It could not be delivered by ${delivery.channel}: ${sentence}`
-  addLines(work, incidentsOf(work.rows.deliveryEvents(delivery.id)), [{ kind: 'failed', sentence: line }])
+  addTimelineEntries(work, incidentsOf(work.rows.deliveryEvents(delivery.id)), [{ kind: 'failed', sentence: line }])
   const { channel } = delivery
   // A missing channel raises no alert, because the operator chose that and `config check` reports it.
   if (!isNobodys) {

@@ -1,15 +1,15 @@
 import type { AlertUpdate } from '../../../core/alert-catalog/types.ts'
 import {
-  expected,
-  expectedNoMore,
-  handedOver,
-  leftMs,
-  look,
-  resumed,
-  takeBeat,
+  afterWatchdogResume,
+  checkForMissing,
+  newSenderRecord,
+  recordHeartbeat,
+  resolveSenderAlerts,
+  untilMissingMs,
+  withoutSubmitted,
 } from '../../../core/alerts/heartbeats/expect.ts'
 import { stateOf, statusOf } from '../../../core/alerts/heartbeats/status.ts'
-import type { Expectation, Watched } from '../../../core/alerts/heartbeats/types.ts'
+import type { ExpectedSender, SenderRecord } from '../../../core/alerts/heartbeats/types.ts'
 import { type Matcher, matchedLabels, matchesAll, parseMatcher } from '../../../core/alerts/routing/matchers.ts'
 import { type At, elapsedMs } from '../../../core/time.ts'
 import type { AlertStore } from '../../../ports/alert-store.ts'
@@ -21,7 +21,7 @@ import { WakeTimer } from '../../wake-timer.ts'
 export type HeartbeatsInParts = {
   readonly clock: Clock
   readonly store: AlertStore
-  readonly expectations: readonly Expectation[]
+  readonly expectations: readonly ExpectedSender[]
   /** Passes alerts to the inbox. Alerts that are not accepted are retried. */
   readonly emit: (updates: readonly AlertUpdate[]) => Promise<CommitOutcome>
   /** Called when the state of a sender changes. */
@@ -29,64 +29,65 @@ export type HeartbeatsInParts = {
 }
 
 /** The longest time between two checks. Regular checks detect a stall of this process and retry failed writes. */
-export const LOOK_EVERY_MS = 15_000
+export const CHECK_INTERVAL_MS = 15_000
 /** A check that is later than this means that the process stalled, so incoming heartbeats may have been lost. */
-export const STOOD_STILL_MS = 30_000
+export const STALL_THRESHOLD_MS = 30_000
 
-const GONE_QUIET = 'Alertmanager reports that its heartbeat alert is no longer firing: its Prometheus has stopped.'
+const HEARTBEAT_ALERT_RESOLVED =
+  'Alertmanager reports that its heartbeat alert is no longer firing: its Prometheus has stopped.'
 
 /** A dead man's switch. It tracks the expected heartbeats and raises alerts when they stop. */
 export class HeartbeatsIn implements Port {
   readonly #parts: HeartbeatsInParts
   readonly #timer: WakeTimer
-  readonly #kept: KeptRows
-  readonly #rows = new Map<string, Watched>()
-  #expectations = new Map<string, Expectation>()
+  readonly #kept: HeartbeatRowStore
+  readonly #rows = new Map<string, SenderRecord>()
+  #expectations = new Map<string, ExpectedSender>()
   /** The matchers of each expectation whose heartbeat arrives as an alert. */
-  #signs: readonly (readonly [Expectation, readonly Matcher[]])[] = []
+  #alertMatchers: readonly (readonly [ExpectedSender, readonly Matcher[]])[] = []
   /** The time since which the process has been listening without interruption. */
   #graceFrom: At
-  #lookedAt: At
-  #handingOver: Promise<void> | undefined
+  #checkedAt: At
+  #emitting: Promise<void> | undefined
   #closed = false
 
   constructor(parts: HeartbeatsInParts) {
     this.#parts = parts
-    this.#timer = new WakeTimer(parts.clock, () => this.#look())
-    this.#kept = new KeptRows(parts.store)
+    this.#timer = new WakeTimer(parts.clock, () => this.#check())
+    this.#kept = new HeartbeatRowStore(parts.store)
     this.#graceFrom = parts.clock.now()
-    this.#lookedAt = this.#graceFrom
+    this.#checkedAt = this.#graceFrom
   }
 
   /** Restores the state that the previous process stored. */
   start(): void {
     const now = this.#parts.clock.now()
     this.#graceFrom = now
-    this.#lookedAt = now
-    for (const row of this.#kept.load()) this.#put(resumed(row, now))
+    this.#checkedAt = now
+    for (const row of this.#kept.load()) this.#put(afterWatchdogResume(row, now))
     this.reconfigure(this.#parts.expectations)
   }
 
   /** Applies new expectations. Remaining senders keep their state, and the alerts of removed senders are resolved. */
-  reconfigure(expectations: readonly Expectation[]): void {
+  reconfigure(expectations: readonly ExpectedSender[]): void {
     const now = this.#parts.clock.now()
     this.#expectations = new Map(expectations.map((expectation) => [expectation.name, expectation]))
-    this.#signs = expectations.flatMap((expectation) => {
+    this.#alertMatchers = expectations.flatMap((expectation) => {
       const matchers = matchersOf(expectation)
       return matchers === undefined ? [] : [[expectation, matchers] as const]
     })
     for (const [name, row] of this.#rows) {
-      if (!this.#expectations.has(name)) this.#put(expectedNoMore(row, now.wallMs))
+      if (!this.#expectations.has(name)) this.#put(resolveSenderAlerts(row, now.wallMs))
     }
-    for (const name of this.#expectations.keys()) if (!this.#rows.has(name)) this.#put(expected(name, now))
-    this.#look()
+    for (const name of this.#expectations.keys()) if (!this.#rows.has(name)) this.#put(newSenderRecord(name, now))
+    this.#check()
   }
 
   take(name: string, beat: HeartbeatIn, atWallMs: number): AlertAnswer | undefined {
     const expectation = this.#expectations.get(name)
     if (expectation === undefined) return undefined
-    this.#takeFor(expectation, beat, atWallMs)
-    this.#look()
+    this.#recordHeartbeat(expectation, beat, atWallMs)
+    this.#check()
     return { ok: true, code: 'taken', sentence: `The heartbeat from ${name} was received.` }
   }
 
@@ -94,18 +95,24 @@ export class HeartbeatsIn implements Port {
     // The watchdog's own alerts never count as heartbeats.
     if (update.source !== 'alertmanager' && update.source !== 'generic') return false
     const labels = matchedLabels(update)
-    const signs = this.#signs.filter(([, matchers]) => matchesAll(matchers, labels))
+    const signs = this.#alertMatchers.filter(([, matchers]) => matchesAll(matchers, labels))
     if (signs.length === 0) return false
     const well = update.status !== 'resolved'
-    for (const [sign] of signs) this.#takeFor(sign, { well, reasons: well ? [] : [GONE_QUIET] }, atWallMs)
-    this.#look()
+    for (const [sign] of signs)
+      this.#recordHeartbeat(sign, { well, reasons: well ? [] : [HEARTBEAT_ALERT_RESOLVED] }, atWallMs)
+    this.#check()
     return true
   }
 
   status(): readonly HeartbeatInStatus[] {
     const now = this.#parts.clock.now()
     return [...this.#expectations.values()].map((expectation) =>
-      statusOf(expectation, this.#rows.get(expectation.name) ?? expected(expectation.name, now), this.#graceFrom, now),
+      statusOf(
+        expectation,
+        this.#rows.get(expectation.name) ?? newSenderRecord(expectation.name, now),
+        this.#graceFrom,
+        now,
+      ),
     )
   }
 
@@ -113,51 +120,51 @@ export class HeartbeatsIn implements Port {
   async close(): Promise<void> {
     this.#closed = true
     this.#timer.cancel()
-    await this.#handingOver
+    await this.#emitting
     this.#kept.save(this.#rows, true)
   }
 
-  #takeFor(expectation: Expectation, beat: HeartbeatIn, atWallMs: number): void {
+  #recordHeartbeat(expectation: ExpectedSender, beat: HeartbeatIn, atWallMs: number): void {
     const { name } = expectation
     const now = this.#parts.clock.now()
-    this.#noticeStandstill(now)
-    const row = this.#rows.get(name) ?? expected(name, now)
+    this.#detectStall(now)
+    const row = this.#rows.get(name) ?? newSenderRecord(name, now)
     // The heartbeat may have been delayed in the inbox or by a restart. It only carries a wall clock time, so the delay
     // is computed from that.
     const lateMs = Math.max(0, now.wallMs - atWallMs)
     const at: At = { wallMs: now.wallMs - lateMs, bootId: now.bootId, monoMs: now.monoMs - lateMs }
-    this.#put(takeBeat(expectation, row, beat, at))
+    this.#put(recordHeartbeat(expectation, row, beat, at))
   }
 
-  #look(): void {
+  #check(): void {
     if (this.#closed) return
     const now = this.#parts.clock.now()
-    this.#noticeStandstill(now)
-    let nextMs = LOOK_EVERY_MS
+    this.#detectStall(now)
+    let nextMs = CHECK_INTERVAL_MS
     for (const expectation of this.#expectations.values()) {
       const row = this.#rows.get(expectation.name)
       if (row === undefined) continue
-      const looked = look(expectation, row, this.#graceFrom, now)
+      const looked = checkForMissing(expectation, row, this.#graceFrom, now)
       this.#put(looked)
       if (looked.missing !== undefined) continue
-      nextMs = Math.min(nextMs, Math.max(1, Math.ceil(leftMs(expectation, looked, this.#graceFrom, now))))
+      nextMs = Math.min(nextMs, Math.max(1, Math.ceil(untilMissingMs(expectation, looked, this.#graceFrom, now))))
     }
     this.#timer.in(nextMs)
     this.#kept.save(this.#rows, false)
-    this.#handOver()
+    this.#emitPending()
   }
 
-  #noticeStandstill(now: At): void {
+  #detectStall(now: At): void {
     // In a lab with scaled time, a short real delay appears as a long one.
-    const limitMs = LOOK_EVERY_MS + STOOD_STILL_MS * Math.max(1, this.#parts.clock.pace)
-    const quietMs = elapsedMs(this.#lookedAt, now)
-    this.#lookedAt = now
+    const limitMs = CHECK_INTERVAL_MS + STALL_THRESHOLD_MS * Math.max(1, this.#parts.clock.pace)
+    const quietMs = elapsedMs(this.#checkedAt, now)
+    this.#checkedAt = now
     if (quietMs <= limitMs) return
     this.#graceFrom = now
-    for (const row of this.#rows.values()) this.#put(resumed(row, now))
+    for (const row of this.#rows.values()) this.#put(afterWatchdogResume(row, now))
   }
 
-  #put(row: Watched): void {
+  #put(row: SenderRecord): void {
     const before = this.#rows.get(row.name)
     if (before === row) return
     this.#rows.set(row.name, row)
@@ -168,28 +175,28 @@ export class HeartbeatsIn implements Port {
   /**
    * Emits the stored pending alerts, one batch at a time. A batch that is not accepted is retried at the next check.
    */
-  #handOver(): void {
-    if (this.#handingOver !== undefined) return
+  #emitPending(): void {
+    if (this.#emitting !== undefined) return
     const updates = [...this.#rows.values()].flatMap(({ owed }) => owed)
     if (updates.length === 0) return this.#forgetGone()
-    this.#handingOver = this.#parts
+    this.#emitting = this.#parts
       .emit(updates)
       .then(
         ({ ok }) => ok,
         () => false,
       )
       .then((ok) => {
-        this.#handingOver = undefined
-        if (ok) this.#handedOver(updates)
+        this.#emitting = undefined
+        if (ok) this.#onEmitted(updates)
       })
   }
 
-  #handedOver(updates: readonly AlertUpdate[]): void {
+  #onEmitted(updates: readonly AlertUpdate[]): void {
     const taken = new Set(updates)
-    for (const [name, row] of this.#rows) this.#rows.set(name, handedOver(row, taken))
+    for (const [name, row] of this.#rows) this.#rows.set(name, withoutSubmitted(row, taken))
     this.#kept.save(this.#rows, false)
     // Emit the alerts that were raised while this batch was in flight.
-    if (!this.#closed) this.#handOver()
+    if (!this.#closed) this.#emitPending()
   }
 
   #forgetGone(): void {
@@ -204,7 +211,7 @@ export class HeartbeatsIn implements Port {
  * Returns undefined if the expectation has no matchers or one of them is invalid, because the remaining ones would
  * match too much.
  */
-function matchersOf({ alertMatchers = [] }: Expectation): readonly Matcher[] | undefined {
+function matchersOf({ alertMatchers = [] }: ExpectedSender): readonly Matcher[] | undefined {
   const matchers = alertMatchers.flatMap((text) => {
     const parsed = parseMatcher(text)
     return parsed.ok ? [parsed.matcher] : []
@@ -213,19 +220,19 @@ function matchersOf({ alertMatchers = [] }: Expectation): readonly Matcher[] | u
 }
 
 /** The minimum interval between writes for heartbeats that change nothing but the timestamp. */
-const KEEP_EVERY_MS = 10_000
+const SAVE_INTERVAL_MS = 10_000
 
 /** Persists the state of the expected heartbeats. A failed write is retried on the next save. */
-class KeptRows {
+class HeartbeatRowStore {
   readonly #store: AlertStore
-  readonly #written = new Map<string, Watched>()
+  readonly #written = new Map<string, SenderRecord>()
 
   constructor(store: AlertStore) {
     this.#store = store
   }
 
   /** Loads the rows. A row in another version's format is skipped, so its sender counts as new. */
-  load(): readonly Watched[] {
+  load(): readonly SenderRecord[] {
     const read = this.#store.transact((rows) => rows.kept('heartbeat'))
     if (!read.ok) return []
     const found = read.value.flatMap(([name, value]) => (isRow(name, value) ? [value] : []))
@@ -234,8 +241,8 @@ class KeptRows {
   }
 
   /** Saves the changed rows. If `all` is true, it also saves rows in which only the timestamp changed. */
-  save(rows: ReadonlyMap<string, Watched>, all: boolean): void {
-    const changed = [...rows.values()].filter((row) => this.#matters(row, all))
+  save(rows: ReadonlyMap<string, SenderRecord>, all: boolean): void {
+    const changed = [...rows.values()].filter((row) => this.#needsSaving(row, all))
     const gone = [...this.#written.keys()].filter((name) => !rows.has(name))
     if (changed.length === 0 && gone.length === 0) return
     const { ok } = this.#store.transact((kept) => {
@@ -247,20 +254,20 @@ class KeptRows {
     for (const name of gone) this.#written.delete(name)
   }
 
-  #matters(row: Watched, all: boolean): boolean {
+  #needsSaving(row: SenderRecord, all: boolean): boolean {
     const written = this.#written.get(row.name)
     if (written === row) return false
     if (all || written === undefined) return true
     if (written.owed !== row.owed || written.missing !== row.missing || written.ill !== row.ill) return true
     const { last } = row
     if (last === undefined) return written.since.bootId !== row.since.bootId
-    return written.last?.bootId !== last.bootId || last.monoMs - written.last.monoMs >= KEEP_EVERY_MS
+    return written.last?.bootId !== last.bootId || last.monoMs - written.last.monoMs >= SAVE_INTERVAL_MS
   }
 }
 
-function isRow(name: string, value: unknown): value is Watched {
+function isRow(name: string, value: unknown): value is SenderRecord {
   if (typeof value !== 'object' || value === null) return false
-  const row = value as Partial<Record<keyof Watched, unknown>>
+  const row = value as Partial<Record<keyof SenderRecord, unknown>>
   return (
     row.name === name &&
     isAt(row.since) &&

@@ -1,16 +1,16 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { HealthProof } from '../../../core/alerts/heartbeats/proof.ts'
+import type { HealthResult } from '../../../core/alerts/heartbeats/proof.ts'
 import { uptimeKumaDriver } from '../../../heartbeats/uptime-kuma.ts'
 import { wasDown } from '../../../lab/servers/heartbeats/uptime-kuma.ts'
-import type { BeatOutcome } from '../../../ports/heartbeat.ts'
+import type { HeartbeatOutcome } from '../../../ports/heartbeat.ts'
 import { ManualClock } from '../../testing/manual-clock.ts'
 import {
   CALL_LIMIT_MS,
-  GATHER_MS,
+  CHECK_INTERVAL_MS,
+  DEBOUNCE_MS,
   type HeartbeatFailure,
   HeartbeatsOut,
-  LOOK_EVERY_MS,
   MAX_PER_MINUTE,
   RETRY_AFTER_MS,
   SETTLES_IN_MS,
@@ -18,12 +18,12 @@ import {
 import { FakeSender } from './testing/fake-sender.ts'
 
 const MINUTE = 60_000
-const HEALTHY: HealthProof = { well: true, early: false, reasons: [] }
-const ILL: HealthProof = { well: false, early: false, reasons: ['The outbox is stuck.'] }
-const EARLY: HealthProof = { well: false, early: true, reasons: ['Too early.'] }
-const DOWN: BeatOutcome = { ok: false, code: 'unreachable', sentence: 'the connection failed (ECONNREFUSED)' }
+const HEALTHY: HealthResult = { well: true, early: false, reasons: [] }
+const ILL: HealthResult = { well: false, early: false, reasons: ['The outbox is stuck.'] }
+const EARLY: HealthResult = { well: false, early: true, reasons: ['Too early.'] }
+const DOWN: HeartbeatOutcome = { ok: false, code: 'unreachable', sentence: 'the connection failed (ECONNREFUSED)' }
 
-function setUp(proof: HealthProof, everyMs = MINUTE, maxPerMinute = MAX_PER_MINUTE) {
+function setUp(proof: HealthResult, everyMs = MINUTE, maxPerMinute = MAX_PER_MINUTE) {
   const clock = new ManualClock()
   const sender = new FakeSender('outside', clock)
   const failing: [string, HeartbeatFailure | undefined][] = []
@@ -37,7 +37,7 @@ function setUp(proof: HealthProof, everyMs = MINUTE, maxPerMinute = MAX_PER_MINU
   })
   const startMs = clock.now().monoMs
   out.start()
-  const become = (next: HealthProof) => {
+  const become = (next: HealthResult) => {
     health.proof = next
     out.healthMayHaveChanged()
   }
@@ -95,7 +95,7 @@ describe('before the first health result', () => {
     await clock.pass(40_000)
     expect(beats()).toEqual([])
     become(HEALTHY)
-    await clock.pass(GATHER_MS)
+    await clock.pass(DEBOUNCE_MS)
     expect(beats()).toEqual([[true, 40.25]])
     await out.close()
   })
@@ -104,7 +104,7 @@ describe('before the first health result', () => {
     const { clock, out, become, beats } = setUp(EARLY)
     await clock.pass(5_000)
     become(ILL)
-    await clock.pass(GATHER_MS)
+    await clock.pass(DEBOUNCE_MS)
     expect(beats()).toEqual([[false, 5.25]])
     await out.close()
   })
@@ -133,8 +133,8 @@ describe('when health changes', () => {
     const { clock, health, out, beats } = setUp(HEALTHY)
     await clock.pass(1_000)
     health.proof = ILL
-    await clock.pass(LOOK_EVERY_MS)
-    expect(beats().at(-1)).toEqual([false, LOOK_EVERY_MS / 1000])
+    await clock.pass(CHECK_INTERVAL_MS)
+    expect(beats().at(-1)).toEqual([false, CHECK_INTERVAL_MS / 1000])
     await out.close()
   })
 
@@ -142,11 +142,11 @@ describe('when health changes', () => {
     const { clock, out, become, beats } = setUp(HEALTHY)
     await clock.pass(20_000)
     for (let news = 0; news < 50; news += 1) become({ ...ILL, reasons: [`${news}`] })
-    await clock.pass(GATHER_MS)
+    await clock.pass(DEBOUNCE_MS)
     expect(beats()).toHaveLength(2)
     become(HEALTHY)
     become(ILL)
-    await clock.pass(GATHER_MS)
+    await clock.pass(DEBOUNCE_MS)
     expect(beats()).toHaveLength(2)
     await out.close()
   })
@@ -285,7 +285,7 @@ test('after a stall, bad health is not reported until it could be checked again'
   expect(beats()).toHaveLength(1)
   await clock.pass(30_000)
   become(HEALTHY)
-  await clock.pass(GATHER_MS)
+  await clock.pass(DEBOUNCE_MS)
   expect(
     beats()
       .slice(1)
@@ -293,7 +293,7 @@ test('after a stall, bad health is not reported until it could be checked again'
   ).toEqual([true])
   health.proof = ILL
   await clock.standStill(60 * MINUTE)
-  await clock.pass(SETTLES_IN_MS + LOOK_EVERY_MS)
+  await clock.pass(SETTLES_IN_MS + CHECK_INTERVAL_MS)
   expect(beats().at(-1)?.[0]).toBe(false)
   await out.close()
 })

@@ -1,7 +1,7 @@
-import type { HealthProof } from '../../../core/alerts/heartbeats/proof.ts'
+import type { HealthResult } from '../../../core/alerts/heartbeats/proof.ts'
 import type { HeartbeatOutStatus } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { BeatOutcome, HeartbeatReport, HeartbeatSender } from '../../../ports/heartbeat.ts'
+import type { HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../../ports/heartbeat.ts'
 import { WakeTimer } from '../../wake-timer.ts'
 
 export type HeartbeatOut = {
@@ -17,7 +17,7 @@ type HeartbeatsOutParts = {
   readonly clock: Clock
   readonly senders: readonly HeartbeatOut[]
   /** Returns the current health. It must be cheap, because it is called every few seconds. */
-  readonly prove: () => HealthProof
+  readonly prove: () => HealthResult
   /** The name of this watchdog, which is reported as the sender. */
   readonly name: string
   /**
@@ -28,7 +28,7 @@ type HeartbeatsOutParts = {
 }
 
 /** Health changes within this time are reported together, because failures rarely come alone. */
-export const GATHER_MS = 250
+export const DEBOUNCE_MS = 250
 
 /**
  * Sends regular heartbeats to external services while the watchdog is verified healthy, and reports at once when it is
@@ -46,7 +46,7 @@ export class HeartbeatsOut {
     this.#parts = parts
     this.#gather = new WakeTimer(parts.clock, () => {
       this.#gathering = false
-      for (const loop of this.#loops.values()) loop.lookNow()
+      for (const loop of this.#loops.values()) loop.checkNow()
     })
   }
 
@@ -59,7 +59,7 @@ export class HeartbeatsOut {
   healthMayHaveChanged(): void {
     if (this.#gathering || !this.#started) return
     this.#gathering = true
-    this.#gather.in(GATHER_MS)
+    this.#gather.in(DEBOUNCE_MS)
   }
 
   /** Replaces the senders. A sender with an existing name inherits the rate limit state of the old one. */
@@ -92,13 +92,13 @@ export class HeartbeatsOut {
 }
 
 /** The longest time between two health checks if no change is signalled. */
-export const LOOK_EVERY_MS = 10_000
+export const CHECK_INTERVAL_MS = 10_000
 /** This exceeds every sender's own timeout. A sender that hangs anyway then loses only one heartbeat. */
 export const CALL_LIMIT_MS = 90_000
 /** The retry delays after a failed heartbeat. A retry is skipped if the next heartbeat is due first. */
 export const RETRY_AFTER_MS = [2_000, 8_000] as const
 /** A check that is later than this means that the whole process stalled. */
-export const STOOD_STILL_MS = 30_000
+export const STALL_THRESHOLD_MS = 30_000
 /** For this long after a stall, an unhealthy result may only reflect stale data. */
 export const SETTLES_IN_MS = 45_000
 
@@ -108,19 +108,19 @@ type CallKind = 'start' | 'beat'
 class HeartbeatLoop {
   readonly #parts: HeartbeatsOutParts
   readonly #out: HeartbeatOut
-  readonly #pace: Pace
+  readonly #pace: SendRateLimiter
   readonly #closing = new AbortController()
-  readonly #greets: boolean
+  readonly #sendsStartSignal: boolean
   #running: Promise<void> | undefined
-  #nap = new AbortController()
+  #sleepAbort = new AbortController()
   /** The time at which the next regular heartbeat is due. */
   #dueMs: number
   /** The health that the last heartbeat reported, whether or not it was delivered. */
-  #said: boolean | undefined
+  #lastReportedHealthy: boolean | undefined
   /** The number of failed attempts for the current heartbeat. */
   #failed = 0
   #retryAtMs: number | undefined
-  #last: { readonly wallMs: number; readonly outcome: BeatOutcome } | undefined
+  #last: { readonly wallMs: number; readonly outcome: HeartbeatOutcome } | undefined
   #failing: string | undefined
   #settledAtMs = 0
 
@@ -128,10 +128,10 @@ class HeartbeatLoop {
   constructor(parts: HeartbeatsOutParts, out: HeartbeatOut, before: HeartbeatLoop | undefined) {
     this.#parts = parts
     this.#out = out
-    this.#pace = before === undefined ? new Pace(out.maxPerMinute) : before.#pace
+    this.#pace = before === undefined ? new SendRateLimiter(out.maxPerMinute) : before.#pace
     this.#last = before === undefined ? undefined : before.#last
     this.#failing = before === undefined ? undefined : before.#failing
-    this.#greets = before === undefined
+    this.#sendsStartSignal = before === undefined
     this.#dueMs = parts.clock.now().monoMs
   }
 
@@ -140,8 +140,8 @@ class HeartbeatLoop {
   }
 
   /** Checks the health immediately. */
-  lookNow(): void {
-    this.#nap.abort()
+  checkNow(): void {
+    this.#sleepAbort.abort()
   }
 
   status(): HeartbeatOutStatus {
@@ -154,47 +154,47 @@ class HeartbeatLoop {
 
   async close(): Promise<void> {
     this.#closing.abort()
-    this.#nap.abort()
+    this.#sleepAbort.abort()
     await this.#running
   }
 
   async #run(): Promise<void> {
-    if (this.#greets && this.#out.sender.start !== undefined) await this.#call('start', this.#parts.prove())
+    if (this.#sendsStartSignal && this.#out.sender.start !== undefined) await this.#call('start', this.#parts.prove())
     while (!this.#closing.signal.aborted) {
-      this.#nap = new AbortController()
+      this.#sleepAbort = new AbortController()
       const proof = this.#parts.prove()
       const waitMs = this.#waitMs(proof)
       if (waitMs <= 0) await this.#beat(proof)
-      else await this.#sleep(Math.min(waitMs, LOOK_EVERY_MS))
+      else await this.#sleep(Math.min(waitMs, CHECK_INTERVAL_MS))
     }
   }
 
   async #sleep(ms: number): Promise<void> {
     const { clock } = this.#parts
     const dueMs = clock.now().monoMs + ms
-    await clock.sleep(ms, this.#nap.signal)
+    await clock.sleep(ms, this.#sleepAbort.signal)
     const nowMs = clock.now().monoMs
-    if (nowMs - dueMs > STOOD_STILL_MS * Math.max(1, clock.pace)) this.#settledAtMs = nowMs + SETTLES_IN_MS
+    if (nowMs - dueMs > STALL_THRESHOLD_MS * Math.max(1, clock.pace)) this.#settledAtMs = nowMs + SETTLES_IN_MS
   }
 
   /** Returns the time until the next heartbeat, assuming that the health does not change. */
-  #waitMs(proof: HealthProof): number {
+  #waitMs(proof: HealthResult): number {
     const nowMs = this.#parts.clock.now().monoMs
-    if (proof.early || (!proof.well && nowMs < this.#settledAtMs)) return LOOK_EVERY_MS
-    const changed = this.#said !== proof.well
+    if (proof.early || (!proof.well && nowMs < this.#settledAtMs)) return CHECK_INTERVAL_MS
+    const changed = this.#lastReportedHealthy !== proof.well
     const wantedMs = changed ? nowMs : Math.min(this.#dueMs, this.#retryAtMs ?? Number.POSITIVE_INFINITY)
     return Math.max(wantedMs, this.#pace.freeAtMs(nowMs)) - nowMs
   }
 
-  async #beat(proof: HealthProof): Promise<void> {
+  async #beat(proof: HealthResult): Promise<void> {
     const { clock } = this.#parts
     const begunMs = clock.now().monoMs
-    const retry = this.#retryAtMs !== undefined && this.#said === proof.well && begunMs < this.#dueMs
+    const retry = this.#retryAtMs !== undefined && this.#lastReportedHealthy === proof.well && begunMs < this.#dueMs
     if (!retry) {
       this.#failed = 0
       this.#dueMs = begunMs + this.#out.everyMs
     }
-    this.#said = proof.well
+    this.#lastReportedHealthy = proof.well
     this.#retryAtMs = undefined
     const outcome = await this.#call('beat', proof)
     if (this.#closing.signal.aborted) return
@@ -217,11 +217,11 @@ class HeartbeatLoop {
     this.#parts.onFailing?.(this.#out.sender.name, undefined)
   }
 
-  async #call(kind: CallKind, proof: HealthProof): Promise<BeatOutcome> {
+  async #call(kind: CallKind, proof: HealthResult): Promise<HeartbeatOutcome> {
     const { clock, name } = this.#parts
     const { wallMs, monoMs } = clock.now()
     const report = { well: proof.well, reasons: proof.reasons, sender: name }
-    const outcome = await this.#within(kind, report)
+    const outcome = await this.#callWithTimeout(kind, report)
     const nowMs = clock.now().monoMs
     if (!outcome.ok && outcome.retryAfterMs !== undefined) this.#pace.holdUntil(nowMs + outcome.retryAfterMs, nowMs)
     if (outcome.ok && outcome.skipped === true) return outcome
@@ -231,7 +231,7 @@ class HeartbeatLoop {
   }
 
   /** Calls the sender with a timeout, so that the call always returns. */
-  async #within(kind: CallKind, report: HeartbeatReport): Promise<BeatOutcome> {
+  async #callWithTimeout(kind: CallKind, report: HeartbeatReport): Promise<HeartbeatOutcome> {
     const { sender } = this.#out
     const call = new AbortController()
     const end = () => call.abort()
@@ -239,7 +239,7 @@ class HeartbeatLoop {
     if (this.#closing.signal.aborted) end()
     const limit = this.#parts.clock
       .sleep(CALL_LIMIT_MS, call.signal)
-      .then((): BeatOutcome => ({ ok: false, code: 'timeout', sentence: 'the heartbeat timed out' }))
+      .then((): HeartbeatOutcome => ({ ok: false, code: 'timeout', sentence: 'the heartbeat timed out' }))
     const sending = kind === 'start' ? sender.start?.(report, call.signal) : sender.beat(report, call.signal)
     try {
       return await Promise.race([sending ?? limit, limit])
@@ -265,7 +265,7 @@ const MINUTE_MS = 60_000
 const MAX_HOLD_MS = 300_000
 
 /** Limits the rate of one sender. Times are monotonic milliseconds. */
-class Pace {
+class SendRateLimiter {
   readonly #max: number
   #sentMs: readonly number[] = []
   #heldUntilMs = 0

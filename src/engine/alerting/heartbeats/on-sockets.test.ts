@@ -1,14 +1,14 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { SystemClock } from '../../../app/system-clock.ts'
-import { Disclosed } from '../../../config/secret.ts'
-import type { HealthProof } from '../../../core/alerts/heartbeats/proof.ts'
+import { InMemorySecret } from '../../../config/secret.ts'
+import type { HealthResult } from '../../../core/alerts/heartbeats/proof.ts'
 import { healthchecksDriver, schema } from '../../../heartbeats/healthchecks.ts'
 import { ChannelServer } from '../../../lab/servers/channels/channel-server.ts'
-import { HealthchecksManners, type LabCheck } from '../../../lab/servers/heartbeats/healthchecks.ts'
+import { HealthchecksEmulator, type LabCheck } from '../../../lab/servers/heartbeats/healthchecks.ts'
 import { HeartbeatsOut } from './heartbeats-out.ts'
 
 const UUID = '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278'
-const HEALTHY: HealthProof = { well: true, early: false, reasons: [] }
+const HEALTHY: HealthResult = { well: true, early: false, reasons: [] }
 
 let server: ChannelServer
 let check: LabCheck
@@ -17,7 +17,7 @@ let proof = HEALTHY
 const failing: (string | undefined)[] = []
 
 beforeEach(async () => {
-  const manners = new HealthchecksManners({
+  const manners = new HealthchecksEmulator({
     pingKey: 'unused',
     bodyLimit: 10_000,
     saysOkAnyway: false,
@@ -27,7 +27,7 @@ beforeEach(async () => {
   server = await ChannelServer.open(manners)
   const sender = await healthchecksDriver.create('outside', {
     ...schema.parse({ url: { env: 'UNUSED' } }),
-    url: new Disclosed(`${server.url}/${UUID}`),
+    url: new InMemorySecret(`${server.url}/${UUID}`),
   })
   out = new HeartbeatsOut({
     clock: new SystemClock(),
@@ -46,7 +46,7 @@ async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await new Promise<void>((resolve) => setTimeout(resolve, 5))
 }
 
-async function become(next: HealthProof, pings: number): Promise<void> {
+async function become(next: HealthResult, pings: number): Promise<void> {
   proof = next
   out.healthMayHaveChanged()
   await until(() => check.pings.length === pings)

@@ -3,22 +3,22 @@ import type { AddressInfo } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
 import { Secret } from '../../../config/secret.ts'
 import type { AlertUpdate } from '../../../core/alert-catalog/types.ts'
-import type { HealthProof } from '../../../core/alerts/heartbeats/proof.ts'
+import type { HealthResult } from '../../../core/alerts/heartbeats/proof.ts'
 import { schema, watchdogDriver } from '../../../heartbeats/watchdog.ts'
 import type { AlertStore } from '../../../ports/alert-store.ts'
-import type { BeatOutcome, HeartbeatReport, HeartbeatSender } from '../../../ports/heartbeat.ts'
+import type { HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../../ports/heartbeat.ts'
 import { ManualClock } from '../../testing/manual-clock.ts'
 import { HeartbeatsIn } from './heartbeats-in.ts'
 import { HeartbeatsOut } from './heartbeats-out.ts'
-import { KeptStore } from './testing/kept-store.ts'
+import { FakeRecordStore } from './testing/kept-store.ts'
 
 const MINUTE = 60_000
-const HEALTHY: HealthProof = { well: true, early: false, reasons: [] }
+const HEALTHY: HealthResult = { well: true, early: false, reasons: [] }
 
 /** The heartbeat parts of one watchdog, which both expects heartbeats from its peer and sends its own. */
 class Instance {
   readonly emitted: AlertUpdate[] = []
-  readonly disk = new KeptStore()
+  readonly disk = new FakeRecordStore()
   readonly in: HeartbeatsIn
   readonly out: HeartbeatsOut
   proof = HEALTHY
@@ -118,7 +118,7 @@ describe('over a socket', () => {
 
   test('the health of one watchdog reaches the other over a real socket', async () => {
     const clock = new ManualClock()
-    const disk = new KeptStore()
+    const disk = new FakeRecordStore()
     const expecting = new HeartbeatsIn({
       clock,
       store: disk as unknown as AlertStore,
@@ -142,7 +142,7 @@ describe('over a socket', () => {
         ...schema.parse({ url, expectedAs, token: { env: 'TEST_HEARTBEAT_TOKEN' } }),
         token: new Secret({ env: 'TEST_HEARTBEAT_TOKEN' }),
       })
-    const say = async (report: Partial<HeartbeatReport>, expectedAs = 'site'): Promise<BeatOutcome> =>
+    const say = async (report: Partial<HeartbeatReport>, expectedAs = 'site'): Promise<HeartbeatOutcome> =>
       (await sender(expectedAs)).beat(
         { well: true, reasons: [], sender: 'pve-watch', ...report },
         new AbortController().signal,

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import type { InboxRow } from '../../../ports/alert-store.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { Work } from '../ledger.ts'
-import { InboxSlice } from './inbox.ts'
+import type { AlertTransaction } from '../ledger.ts'
+import { InboxProcessor } from './inbox.ts'
 
 it.each([0.1, 1, 10])('inbox rows are read about as often as they are processed when a row takes %d ms', (rowMs) => {
   const clock = { now: () => ({ wallMs: 0, bootId: 'boot', monoMs }) } as Clock
@@ -23,8 +23,8 @@ it.each([0.1, 1, 10])('inbox rows are read about as often as they are processed 
       monoMs += rowMs
     },
   }
-  const slice = new InboxSlice(clock)
-  while (slice.take({ rows, nowMs: 0, after: (effect: () => void) => effect() } as unknown as Work)) {}
+  const slice = new InboxProcessor(clock)
+  while (slice.take({ rows, nowMs: 0, after: (effect: () => void) => effect() } as unknown as AlertTransaction)) {}
   expect(waiting).toEqual([])
   expect(read).toBeLessThanOrEqual(2_000)
 })

@@ -1,10 +1,10 @@
-import type { AlertUpdate, Incoming } from '../../../core/alert-catalog/types.ts'
+import type { AlertUpdate, InboxItem } from '../../../core/alert-catalog/types.ts'
 import { isRepeated, withoutOccurrence, withoutSeverity } from '../../../core/alerts/delivery/states.ts'
 import { eventKey } from '../../../core/alerts/incidents/incident.ts'
-import { takeNote, takeReturn, takeUpdate } from '../../../core/alerts/incidents/take-update.ts'
+import { applyAlertUpdate, applyEcho, applyNote } from '../../../core/alerts/incidents/take-update.ts'
 import type { InboxRow } from '../../../ports/alert-store.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { Work } from '../ledger.ts'
+import type { AlertTransaction } from '../ledger.ts'
 import { writeStep } from './incidents.ts'
 
 const MAX_ROWS = 64
@@ -14,33 +14,33 @@ const TURN_MS = 4
 const MAX_SKIPPED = 100
 
 /** Processes a few inbox rows per turn. A row that fails stays in the inbox and does not block the others. */
-export class InboxSlice {
+export class InboxProcessor {
   readonly #clock: Clock
   readonly #skipped = new Set<number>()
   /** The number of rows still to process one per turn, in order to find the row that caused an internal error. */
-  #singly = 0
-  #at: number | undefined
+  #rowsToIsolate = 0
+  #currentRowId: number | undefined
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
   /** Processes some rows, and returns true if more may be left. */
-  take(work: Work): boolean {
+  take(work: AlertTransaction): boolean {
     const begunMs = this.#clock.now().monoMs
-    this.#at = undefined
-    const singly = Math.max(0, this.#singly - 1)
+    this.#currentRowId = undefined
+    const singly = Math.max(0, this.#rowsToIsolate - 1)
     work.after(() => {
-      this.#singly = singly
+      this.#rowsToIsolate = singly
     })
     // The batch size doubles each time, because a row may hold one alert or fifty, and unprocessed rows must be read
     // again.
     for (let count = 1; count <= MAX_ROWS; count *= 2) {
       const rows = work.rows.inbox(count + this.#skipped.size).filter(({ id }) => !this.#skipped.has(id))
       for (const row of rows) {
-        this.#at = row.id
+        this.#currentRowId = row.id
         takeRow(work, row)
-        if (this.#singly > 0 || this.#clock.now().monoMs - begunMs > TURN_MS) return true
+        if (this.#rowsToIsolate > 0 || this.#clock.now().monoMs - begunMs > TURN_MS) return true
       }
       if (rows.length < count) return false
     }
@@ -52,10 +52,10 @@ export class InboxSlice {
    * skipped until the next start. Returns undefined if no row caused the error.
    */
   failed(): number | 'looking' | undefined {
-    const at = this.#at
+    const at = this.#currentRowId
     if (at === undefined || this.#skipped.size >= MAX_SKIPPED) return undefined
-    if (this.#singly === 0) {
-      this.#singly = MAX_ROWS
+    if (this.#rowsToIsolate === 0) {
+      this.#rowsToIsolate = MAX_ROWS
       return 'looking'
     }
     this.#skipped.add(at)
@@ -63,37 +63,37 @@ export class InboxSlice {
   }
 }
 
-const STORY_LINES = 50
+const MAX_TIMELINE_ENTRIES = 50
 
 /** Turns a row of the inbox into incidents and their events, and removes it. */
-function takeRow(work: Work, row: InboxRow): void {
+function takeRow(work: AlertTransaction, row: InboxRow): void {
   const heardMs = Math.min(row.receivedMs, work.nowMs)
   for (const incoming of row.incoming) takeIncoming(work, incoming, heardMs)
   work.rows.removeInbox([row.id])
 }
 
-function takeIncoming(work: Work, incoming: Incoming, heardMs: number): void {
+function takeIncoming(work: AlertTransaction, incoming: InboxItem, heardMs: number): void {
   const { rows } = work
   if (incoming.kind === 'note') {
     const { host, device } = incoming
     const about = rows.ownIncidentsAbout({ host, device })
-    for (const step of takeNote(incoming, about)) writeStep(work, step, heardMs)
+    for (const step of applyNote(incoming, about)) writeStep(work, step, heardMs)
     return
   }
   if (incoming.source === 'drill') return work.after(() => work.effects.canaryReturned(incoming))
   for (const step of stepsOf(work, incoming, heardMs)) writeStep(work, step, heardMs)
 }
 
-function stepsOf(work: Work, heard: AlertUpdate, heardMs: number) {
+function stepsOf(work: AlertTransaction, heard: AlertUpdate, heardMs: number) {
   const { rows, setup } = work
   const mayReturn = setup.policy.channels.some(({ loops }) => loops)
-  const update = mayReturn ? asItLeft(rows, heard) : heard
+  const update = mayReturn ? withoutAddedSeverity(rows, heard) : heard
   const { fingerprint, status } = update
   const bare = withoutOccurrence(heard)
-  const moment = bare && asItLeft(rows, bare)
+  const moment = bare && withoutAddedSeverity(rows, bare)
   const shown = moment && rows.lastIncident(moment.fingerprint)
   if (moment !== undefined && shown !== undefined) {
-    return [takeReturn(moment, shown, rows.timeline(shown.id, STORY_LINES))]
+    return [applyEcho(moment, shown, rows.timeline(shown.id, MAX_TIMELINE_ENTRIES))]
   }
   const known = {
     firing: rows.firingIncident(fingerprint),
@@ -103,16 +103,16 @@ function stepsOf(work: Work, heard: AlertUpdate, heardMs: number) {
       return setup.routing.receivers.some((receiver) => rows.knowsEvent(receiver, key))
     },
     mayReturn,
-    story: (incident: number) => rows.timeline(incident, STORY_LINES),
+    story: (incident: number) => rows.timeline(incident, MAX_TIMELINE_ENTRIES),
   }
-  return takeUpdate(update, known, heardMs)
+  return applyAlertUpdate(update, known, heardMs)
 }
 
 /**
  * Maps an alert that Alertmanager sent back to the original alert, by removing a severity label that the watchdog
  * added.
  */
-function asItLeft(rows: Work['rows'], update: AlertUpdate): AlertUpdate {
+function withoutAddedSeverity(rows: AlertTransaction['rows'], update: AlertUpdate): AlertUpdate {
   if (update.source !== 'alertmanager' || rows.lastIncident(update.fingerprint) !== undefined) return update
   const bare = withoutSeverity(update)
   const known = bare && rows.lastIncident(bare.fingerprint)

@@ -1,18 +1,26 @@
 import type { Incident } from '../../../core/alert-catalog/types.ts'
 import { hasArrived } from '../../../core/alerts/delivery/chain.ts'
-import { hasRow, type IncidentStep, type Line, nextReminderMs } from '../../../core/alerts/incidents/incident.ts'
-import { muted, notifiable, reviewed, whyMuted } from '../../../core/alerts/routing/muting.ts'
+import {
+  hasRow,
+  type IncidentStep,
+  nextReminderMs,
+  type TimelineLine,
+} from '../../../core/alerts/incidents/incident.ts'
+import { muted, notifiable, reviewMuting, whyMuted } from '../../../core/alerts/routing/muting.ts'
 import { isQuiet } from '../../../core/alerts/routing/routing.ts'
 import { announce, quietEndMs } from '../grouping/groups.ts'
 import { reviewNotificationsOf } from '../grouping/notifications.ts'
-import { addLines, type Work } from '../ledger.ts'
+import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
 
 // This file writes incidents, and re-evaluates them when a reminder is due or their muting has changed.
 
-const DISABLED: Line = { kind: 'muted', sentence: 'Nobody is notified: the alert is disabled in the configuration.' }
+const DISABLED: TimelineLine = {
+  kind: 'muted',
+  sentence: 'Nobody is notified: the alert is disabled in the configuration.',
+}
 
 /** Stores one change of an incident and announces its events. */
-export function writeStep(work: Work, step: IncidentStep, atMs = work.nowMs): Incident {
+export function writeStep(work: AlertTransaction, step: IncidentStep, atMs = work.nowMs): Incident {
   const fresh = !hasRow(step.incident)
   const cause = fresh ? work.muting.causeOf(work.rows, step.incident, work.nowMs) : undefined
   const row = fresh ? muted(step.incident, cause, work.nowMs) : step.incident
@@ -24,17 +32,17 @@ export function writeStep(work: Work, step: IncidentStep, atMs = work.nowMs): In
     ...(cause === undefined ? [] : [{ kind: 'muted' as const, sentence: whyMuted(cause) }]),
     ...(off && fresh ? [DISABLED] : []),
   ]
-  addLines(work, incident.id, lines, atMs)
+  addTimelineEntries(work, incident.id, lines, atMs)
   const inhibitedOthers = work.muting.inhibits(incident)
   work.muting.note(incident)
-  lookAgain(work, incident, inhibitedOthers)
+  scheduleMutingSweep(work, incident, inhibitedOthers)
   if (off) return incident
   for (const kind of notifiable(incident, step.events)) announce(work, incident, kind, atMs)
   if (incident.status === 'resolved' && !fresh) reviewNotificationsOf(work, incident.id)
   return incident
 }
 
-function isDisabled({ setup }: Work, { source, labels }: Incident): boolean {
+function isDisabled({ setup }: AlertTransaction, { source, labels }: Incident): boolean {
   return source === 'own' && setup.policy.disabled.includes(labels.alertname ?? '')
 }
 
@@ -42,7 +50,7 @@ function isDisabled({ setup }: Work, { source, labels }: Incident): boolean {
  * Schedules a muting sweep. A new source alert inhibits alerts that are already firing, and a resolved one releases
  * them.
  */
-function lookAgain(work: Work, incident: Incident, inhibitedOthers: boolean): void {
+function scheduleMutingSweep(work: AlertTransaction, incident: Incident, inhibitedOthers: boolean): void {
   const inhibits = work.muting.inhibits(incident)
   if (inhibits && !inhibitedOthers) work.after(() => work.effects.lookAgain('firing'))
   if (incident.status === 'resolved' && work.rows.countInhibitedBy(incident.id) > 0) {
@@ -53,15 +61,15 @@ function lookAgain(work: Work, incident: Incident, inhibitedOthers: boolean): vo
 const MAX_REMINDED = 100
 
 /** Sends reminders for incidents that are still firing and unacknowledged. Returns true if more may be due. */
-export function remind(work: Work): boolean {
+export function remind(work: AlertTransaction): boolean {
   const due = work.rows.remindersDue(work.nowMs, MAX_REMINDED)
   for (const incident of due) remindOf(work, incident)
   return due.length === MAX_REMINDED
 }
 
-function remindOf(work: Work, incident: Incident): void {
+function remindOf(work: AlertTransaction, incident: Incident): void {
   const { rows, setup, nowMs } = work
-  const step = reviewed(incident, work.muting.causeOf(rows, incident, nowMs), nowMs)
+  const step = reviewMuting(incident, work.muting.causeOf(rows, incident, nowMs), nowMs)
   if (step !== undefined) {
     writeStep(work, step)
     return
@@ -73,11 +81,11 @@ function remindOf(work: Work, incident: Incident): void {
   const nextMs = nextReminderMs(incident, setup.policy.remindEveryMs, nowMs)
   rows.updateIncident({ ...rest, remindAtMs: nextMs })
   if (setup.reminds?.(incident) === false) return
-  if (nextMs !== undefined && !isStillOnItsWay(work, incident)) announce(work, incident, 'reminder', remindAtMs)
+  if (nextMs !== undefined && !isStillUndelivered(work, incident)) announce(work, incident, 'reminder', remindAtMs)
 }
 
 /** Reports whether a notification is still undelivered, in which case no reminder is sent. */
-function isStillOnItsWay({ rows }: Work, { id }: Incident): boolean {
+function isStillUndelivered({ rows }: AlertTransaction, { id }: Incident): boolean {
   return rows.openNotificationsOf(id).some((notification) => !rows.deliveriesOf(notification.id).some(hasArrived))
 }
 
@@ -87,7 +95,7 @@ const SWEEP_PAGE = 100
  * Re-evaluates muting one page at a time. It scans the muted incidents after a silence or an inhibiting incident ends,
  * and all firing incidents after one begins.
  */
-export class Sweep {
+export class MutingSweep {
   readonly #from: { muted: number | undefined; firing: number | undefined } = { muted: 0, firing: 0 }
   readonly #again = { muted: false, firing: false }
 
@@ -98,23 +106,23 @@ export class Sweep {
   }
 
   /** Reloads the silences. It runs first in each turn, before any decision. */
-  readSilences({ muting, rows, nowMs }: Work): false {
+  readSilences({ muting, rows, nowMs }: AlertTransaction): false {
     if (muting.readSilences(rows, nowMs)) this.ask('muted')
     return false
   }
 
   /** Processes one page, and returns true if more are left. */
-  look(work: Work): boolean {
+  look(work: AlertTransaction): boolean {
     if (this.#from.muted !== undefined) this.#page(work, 'muted', (from) => work.rows.mutedIncidents(from, SWEEP_PAGE))
     else if (this.#from.firing !== undefined)
       this.#page(work, 'firing', (from) => work.rows.firingIncidents(from, SWEEP_PAGE))
     return this.#from.muted !== undefined || this.#from.firing !== undefined
   }
 
-  #page(work: Work, at: 'muted' | 'firing', read: (from: number) => readonly Incident[]): void {
+  #page(work: AlertTransaction, at: 'muted' | 'firing', read: (from: number) => readonly Incident[]): void {
     const page = read(this.#from[at] ?? 0)
     for (const incident of page) {
-      const step = reviewed(incident, work.muting.causeOf(work.rows, incident, work.nowMs), work.nowMs)
+      const step = reviewMuting(incident, work.muting.causeOf(work.rows, incident, work.nowMs), work.nowMs)
       if (step !== undefined) writeStep(work, step)
       else remindLater(work, incident)
     }
@@ -133,7 +141,7 @@ export class Sweep {
 }
 
 /** Schedules a missing reminder, because a reload may have just enabled reminders. */
-function remindLater({ rows, setup, nowMs }: Work, incident: Incident): void {
+function remindLater({ rows, setup, nowMs }: AlertTransaction, incident: Incident): void {
   if (!incident.told || incident.remindAtMs !== undefined) return
   const remindAtMs = nextReminderMs(incident, setup.policy.remindEveryMs, nowMs)
   if (remindAtMs !== undefined) rows.updateIncident({ ...incident, remindAtMs })

@@ -2,8 +2,8 @@ import type { AlertSeverity, Incident } from '../../../core/alert-catalog/types.
 import type { NewIncident } from '../../../core/alerts/incidents/incident.ts'
 import type { MuteCause } from '../../../core/alerts/routing/muting.ts'
 import {
-  type ReadSilence,
-  readSilence,
+  type ParsedSilence,
+  parseSilence,
   silenceOf,
   sourceKeys,
   targetKeys,
@@ -25,7 +25,7 @@ type Firing = { readonly severity: AlertSeverity; readonly keys: readonly string
  */
 export class Muting {
   #routing: Routing | undefined
-  #silences: readonly ReadSilence[] = []
+  #silences: readonly ParsedSilence[] = []
   #silenceIds: ReadonlySet<number> = new Set()
   #touched = false
   readonly #firing = new Map<number, Firing>()
@@ -66,7 +66,7 @@ export class Muting {
   /** Reloads the silences, and returns true if a previously active silence has ended. */
   readSilences(rows: AlertRows, nowMs: number): boolean {
     const before = this.#silenceIds
-    this.#silences = rows.silences(nowMs).flatMap((silence) => readSilence(silence) ?? [])
+    this.#silences = rows.silences(nowMs).flatMap((silence) => parseSilence(silence) ?? [])
     this.#silenceIds = new Set(
       this.#silences.filter(({ silence }) => silence.endsMs > nowMs).map(({ silence }) => silence.id),
     )

@@ -24,16 +24,16 @@ export const UNTRIED: ChannelHealth = { failures: 0 }
 export const FAILING_MS = 900_000
 
 /** The failure codes that are caused by the message rather than the channel. */
-const OF_THE_MESSAGE: readonly string[] = ['rejected', 'too-large', 'aborted']
+const MESSAGE_FAILURE_CODES: readonly string[] = ['rejected', 'too-large', 'aborted']
 
-export type Fared = { readonly health: ChannelHealth; readonly observation?: AlertObservation }
+export type ChannelHealthUpdate = { readonly health: ChannelHealth; readonly observation?: AlertObservation }
 
 export function afterOutcome(
   channel: string,
   before: ChannelHealth,
   outcome: SendOutcome,
   { nowMs, failures, pauseMs }: { readonly nowMs: number; readonly failures: number; readonly pauseMs: number },
-): Fared {
+): ChannelHealthUpdate {
   if (outcome.ok) {
     const { lastError } = before
     const health = { failures: 0, lastDeliveredMs: nowMs, lastError }
@@ -41,7 +41,7 @@ export function afterOutcome(
     return { health, observation: { code: 'channel-works', channel, sentence: `The channel ${channel} works again.` } }
   }
   const { code, sentence } = outcome
-  const failing = !OF_THE_MESSAGE.includes(code)
+  const failing = !MESSAGE_FAILURE_CODES.includes(code)
   const failingSinceMs = before.failingSinceMs ?? (failing ? nowMs : undefined)
   const isLong = failingSinceMs !== undefined && nowMs - failingSinceMs >= FAILING_MS
   const health: ChannelHealth = {
@@ -63,7 +63,7 @@ export function afterOutcome(
  * Parses the health that a previous process stored. Invalid data counts as an untried channel. An implausibly long
  * pause, caused by a wrong clock, is dropped.
  */
-export function keptHealth(value: unknown, nowMs: number, maxPauseMs: number): ChannelHealth {
+export function parseStoredHealth(value: unknown, nowMs: number, maxPauseMs: number): ChannelHealth {
   if (typeof value !== 'object' || value === null) return UNTRIED
   const { failures, failingSinceMs, lastDeliveredMs, lastError, pausedUntilMs, told } = value as Partial<ChannelHealth>
   if (typeof failures !== 'number') return UNTRIED
@@ -82,23 +82,23 @@ export function keptHealth(value: unknown, nowMs: number, maxPauseMs: number): C
 const UPLINK_DOWN_MS = 60_000
 /** Attempts older than this are ignored. It exceeds the longest retry delay. */
 const RECENT_MS = 1_200_000
-const UNREACHED: readonly string[] = ['unreachable', 'timeout']
+const UNREACHABLE_CODES: readonly string[] = ['unreachable', 'timeout']
 
-type Tried = { readonly atMs: number; readonly failingSinceMs: number | undefined }
+type LastAttempt = { readonly atMs: number; readonly failingSinceMs: number | undefined }
 
 /**
  * Detects a failure of the watchdog's own uplink: every recently tried external channel has been unreachable for a
  * minute. Times are monotonic.
  */
 export class Uplink {
-  readonly #channels = new Map<string, Tried>()
+  readonly #channels = new Map<string, LastAttempt>()
   /** Undefined after a start, because it is unknown what the previous process reported. */
   #down: boolean | undefined
 
   /** Records the result of an attempt, and returns the observation to report, if any. */
   note(channel: ChannelPolicy, outcome: SendOutcome, nowMs: number): AlertObservation | undefined {
     if (channel.local) return undefined
-    const unreached = !outcome.ok && UNREACHED.includes(outcome.code)
+    const unreached = !outcome.ok && UNREACHABLE_CODES.includes(outcome.code)
     const failingSinceMs = unreached ? (this.#channels.get(channel.name)?.failingSinceMs ?? nowMs) : undefined
     this.#channels.set(channel.name, { atMs: nowMs, failingSinceMs })
     const recent = [...this.#channels].filter(([, { atMs }]) => nowMs - atMs < RECENT_MS)

@@ -1,27 +1,32 @@
 import type { AlertUpdate } from '../../../core/alert-catalog/types.ts'
 import { canaryMessage } from '../../../core/alerts/delivery/compose.ts'
-import { waitMs } from '../../../core/alerts/delivery/outcome.ts'
+import { retryBackoffMs } from '../../../core/alerts/delivery/outcome.ts'
 import { nextMinuteMs } from '../../../core/alerts/routing/routing.ts'
-import { list, spell } from '../../../core/phrase.ts'
-import type { DrillReport, LegResult } from '../../../ports/alerting.ts'
+import { durationText, list } from '../../../core/phrase.ts'
+import type { ChannelTestResult, DrillReport } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Message, ReadBack, SendOutcome } from '../../../ports/notifier.ts'
-import type { DirectJob, Line } from '../delivery/direct.ts'
-import type { Ledger } from '../ledger.ts'
-import type { AlertObservation, DrillSettings, Setup } from '../parts.ts'
+import type { DirectJob, DirectSender } from '../delivery/direct.ts'
+import type { TransactionRunner } from '../ledger.ts'
+import type { AlertingSetup, AlertObservation, DrillSettings } from '../parts.ts'
 import { Sleeper } from '../sleeper.ts'
 
 export type DrillParts = {
   readonly clock: Clock
-  readonly ledger: Ledger
-  readonly setup: () => Setup
+  readonly ledger: TransactionRunner
+  readonly setup: () => AlertingSetup
   readonly canaries: Canaries
   readonly random: () => number
   readonly observe: (observation: AlertObservation) => void
   readonly localMinute: (wallMs: number) => number
 }
 
-type Kept = { readonly last?: DrillReport; readonly okMs?: number; readonly dueMs?: number; readonly failed?: boolean }
+type StoredDrillState = {
+  readonly last?: DrillReport
+  readonly okMs?: number
+  readonly dueMs?: number
+  readonly failed?: boolean
+}
 
 const DAY_MS = 86_400_000
 /** The delay between startup and the first drill. */
@@ -34,7 +39,7 @@ export class Drills {
   readonly #parts: DrillParts
   readonly #sleeper: Sleeper
   #settings: DrillSettings | undefined
-  #kept: Kept = {}
+  #kept: StoredDrillState = {}
   #serial = 0
   #running: Promise<DrillReport> | undefined
   #loop: Promise<void> = Promise.resolve()
@@ -60,7 +65,7 @@ export class Drills {
   }
 
   start(kept: unknown): void {
-    this.#kept = keptOf(kept)
+    this.#kept = parseDrillState(kept)
     this.#loop = this.#run()
   }
 
@@ -80,15 +85,15 @@ export class Drills {
    * rejects.
    */
   drill(channel: string | undefined): Promise<DrillReport> {
-    if (channel !== undefined) return this.#legs([channel])
-    this.#running ??= this.#whole().finally(() => {
+    if (channel !== undefined) return this.#drillChannels([channel])
+    this.#running ??= this.#runFullDrill().finally(() => {
       this.#running = undefined
     })
     return this.#running
   }
 
   /** Sends a test message. Unlike a drill, it is tried only once and its result is not stored. */
-  async test(channel: string | undefined): Promise<readonly LegResult[]> {
+  async test(channel: string | undefined): Promise<readonly ChannelTestResult[]> {
     return Promise.all(this.#channels(channel).map((name) => this.#parts.canaries.leg(name, this.#message('test'), 1)))
   }
 
@@ -122,13 +127,13 @@ export class Drills {
     return nextMinuteMs(atMinute, this.#parts.localMinute(earliestMs), earliestMs)
   }
 
-  async #whole(): Promise<DrillReport> {
+  async #runFullDrill(): Promise<DrillReport> {
     const settings = this.#settings
     const nowMs = this.#parts.ledger.nowMs()
     // The next due time is stored first, so that a drill that crashes the process does not run again right after the
     // restart.
     if (settings !== undefined) this.#keep({ ...this.#kept, dueMs: this.#nextMs(settings, nowMs) })
-    const report = await this.#legs(this.#channels(undefined))
+    const report = await this.#drillChannels(this.#channels(undefined))
     if (this.#closed) return report
     const { failed: before } = this.#kept
     this.#keep({
@@ -138,11 +143,11 @@ export class Drills {
       ...(report.ok ? { okMs: report.startedMs } : {}),
     })
     if (!report.ok) this.#parts.observe({ code: 'drill-failed', sentence: failureOf(report) })
-    else if (before !== false) this.#parts.observe({ code: 'drill-passed', sentence: passedBy(report) })
+    else if (before !== false) this.#parts.observe({ code: 'drill-passed', sentence: describeSuccess(report) })
     return report
   }
 
-  async #legs(channels: readonly string[]): Promise<DrillReport> {
+  async #drillChannels(channels: readonly string[]): Promise<DrillReport> {
     const startedMs = this.#parts.ledger.nowMs()
     const legs = await Promise.all(channels.map((channel) => this.#parts.canaries.leg(channel, this.#message('drill'))))
     return { startedMs, ok: legs.length > 0 && legs.every(({ ok }) => ok), legs }
@@ -170,7 +175,7 @@ export class Drills {
    * Stores the drill state. If the write fails, the state stays in memory, and a separate alert reports the storage
    * failure.
    */
-  #keep(kept: Kept): void {
+  #keep(kept: StoredDrillState): void {
     this.#kept = kept
     this.#parts.ledger.run((work) => work.rows.keep('drill', STORE_KEY, kept))
   }
@@ -182,13 +187,13 @@ function failureOf({ legs }: DrillReport): string {
   return `The drill failed: ${failed.map(({ channel, sentence }) => `${channel}: ${sentence}`).join(' ')}`
 }
 
-function passedBy({ legs }: DrillReport): string {
+function describeSuccess({ legs }: DrillReport): string {
   return `The drill passed on ${list(legs.map(({ channel }) => channel))}.`
 }
 
-function keptOf(value: unknown): Kept {
+function parseDrillState(value: unknown): StoredDrillState {
   if (typeof value !== 'object' || value === null) return {}
-  const { last, okMs, dueMs, failed } = value as Kept
+  const { last, okMs, dueMs, failed } = value as StoredDrillState
   return {
     ...(typeof last === 'object' && Array.isArray(last.legs) ? { last } : {}),
     ...(typeof okMs === 'number' ? { okMs } : {}),
@@ -211,7 +216,7 @@ const RETURN_MS = 120_000
 const MAX_TRIES = 3
 const MAX_WAIT_MS = 60_000
 
-type Sent = { readonly outcome: SendOutcome; readonly found: ReadBack | undefined }
+type CanaryAttempt = { readonly outcome: SendOutcome; readonly found: ReadBack | undefined }
 
 /** Sends drill and test messages through channels, and reports each result and how it was verified. */
 export class Canaries {
@@ -229,7 +234,7 @@ export class Canaries {
   }
 
   /** Sends a message through one channel, with up to `tries` attempts if the failure is temporary. Never rejects. */
-  async leg(channel: string, message: Message, tries = MAX_TRIES): Promise<LegResult> {
+  async leg(channel: string, message: Message, tries = MAX_TRIES): Promise<ChannelTestResult> {
     const { clock, loops } = this.#parts
     const begunMs = clock.now().monoMs
     const returned = loops(channel) && message.kind === 'drill' ? this.#await(message.key) : undefined
@@ -239,9 +244,9 @@ export class Canaries {
       if (!sent.outcome.ok) return { channel, ok: false, sentence: sent.outcome.sentence }
       const accepted = this.#took(begunMs)
       const { note } = sent.outcome
-      if (returned === undefined) return withNote(proved(channel, sent.found, accepted), note)
-      if (await returned.promise) return withNote(back(channel, this.#took(begunMs)), note)
-      const sentence = `It was accepted but did not come back through the hook within ${spell(RETURN_MS)}.`
+      if (returned === undefined) return withNote(acceptedResult(channel, sent.found, accepted), note)
+      if (await returned.promise) return withNote(returnedResult(channel, this.#took(begunMs)), note)
+      const sentence = `It was accepted but did not come back through the hook within ${durationText(RETURN_MS)}.`
       return { channel, ok: false, sentence }
     } finally {
       returned?.forget()
@@ -264,22 +269,22 @@ export class Canaries {
     return { promise, forget }
   }
 
-  async #send(channel: string, message: Message, tries: number): Promise<Sent | string> {
-    let last: Sent | string = 'It was not tried.'
+  async #send(channel: string, message: Message, tries: number): Promise<CanaryAttempt | string> {
+    let last: CanaryAttempt | string = 'It was not tried.'
     let inMs = 0
     for (let attempt = 1; attempt <= tries; attempt += 1) {
       last = await this.#try(channel, message, inMs)
       if (typeof last === 'string' || last.outcome.ok || last.outcome.advice !== 'later') return last
-      inMs = Math.min(MAX_WAIT_MS, waitMs(attempt, this.#parts.random(), last.outcome.retryAfterMs))
+      inMs = Math.min(MAX_WAIT_MS, retryBackoffMs(attempt, this.#parts.random(), last.outcome.retryAfterMs))
     }
     return last
   }
 
-  #try(channel: string, message: Message, inMs: number): Promise<Sent | string> {
+  #try(channel: string, message: Message, inMs: number): Promise<CanaryAttempt | string> {
     return new Promise((resolve) => {
       const given = this.#parts.give(channel, {
         notBeforeMs: this.#parts.clock.now().monoMs + inMs,
-        run: async (line) => resolve(await sendAndLook(message, line)),
+        run: async (line) => resolve(await sendAndReadBack(message, line)),
         cancel: () =>
           resolve(
             'Sending was cancelled: the watchdog is stopping, or the channel was removed from the configuration.',
@@ -295,18 +300,18 @@ export class Canaries {
   }
 }
 
-async function sendAndLook(message: Message, line: Line): Promise<Sent> {
+async function sendAndReadBack(message: Message, line: DirectSender): Promise<CanaryAttempt> {
   const outcome = await line.send({ message, plain: false })
   const ref = outcome.ok ? outcome.ref : undefined
   return { outcome, found: ref === undefined ? undefined : await line.readBack?.(ref) }
 }
 
 /** Appends the note about a partial delivery to a successful result. */
-function withNote(leg: LegResult, note: string | undefined): LegResult {
+function withNote(leg: ChannelTestResult, note: string | undefined): ChannelTestResult {
   return note === undefined ? leg : { ...leg, sentence: `${leg.sentence} But ${note}.` }
 }
 
-function proved(channel: string, found: ReadBack | undefined, latencyMs: number): LegResult {
+function acceptedResult(channel: string, found: ReadBack | undefined, latencyMs: number): ChannelTestResult {
   if (found?.ok === true && !found.found) {
     return { channel, ok: false, latencyMs, sentence: 'It was accepted but cannot be found in the channel.' }
   }
@@ -329,7 +334,7 @@ function proved(channel: string, found: ReadBack | undefined, latencyMs: number)
   }
 }
 
-function back(channel: string, latencyMs: number): LegResult {
+function returnedResult(channel: string, latencyMs: number): ChannelTestResult {
   return {
     channel,
     ok: true,

@@ -1,7 +1,7 @@
-import type { GuestLook } from '../../../core/cluster/missed-starts.ts'
+import type { PreStartReading } from '../../../core/cluster/missed-starts.ts'
 import type { ClusterViews, Section } from '../../../core/cluster/types.ts'
 import type { ClusterAction } from '../../../core/state/features/cluster-actions.ts'
-import type { ApiOutcome, ClusterWatch, TaskEnd } from '../../../ports/cluster.ts'
+import type { ApiOutcome, ClusterWatch, TaskOutcome } from '../../../ports/cluster.ts'
 
 const REFUSED = { ok: false, code: 'not-supported', sentence: 'The fake does not do that.' } as const
 
@@ -12,7 +12,7 @@ export class ScriptedWatch implements ClusterWatch {
   readonly refreshed: Section[] = []
   readonly listeners = new Set<() => void>()
   /** Returns the result of starting a guest. */
-  onStart: (guest: string, signal?: AbortSignal) => Promise<ApiOutcome<TaskEnd>> = async () => ({
+  onStart: (guest: string, signal?: AbortSignal) => Promise<ApiOutcome<TaskOutcome>> = async () => ({
     ok: true,
     value: { upid: 'UPID', exitStatus: 'OK', ok: true },
   })
@@ -70,14 +70,14 @@ export class ScriptedWatch implements ClusterWatch {
   }
 
   /** Returns the guest as the current views describe it. */
-  async lookAtGuest(guest: string, node: string): Promise<ApiOutcome<GuestLook>> {
+  async lookAtGuest(guest: string, node: string): Promise<ApiOutcome<PreStartReading>> {
     const view = this.#views.views[node]
     const config = view?.guests?.value[guest]
     if (config === undefined) return REFUSED
     return { ok: true, value: { config, tasks: (view?.tasks?.value ?? []).filter((task) => task.node === node) } }
   }
 
-  act(action: ClusterAction, signal?: AbortSignal): Promise<ApiOutcome<TaskEnd>> {
+  act(action: ClusterAction, signal?: AbortSignal): Promise<ApiOutcome<TaskOutcome>> {
     if (action.do !== 'start-guest') return Promise.resolve(REFUSED)
     this.started.push(action.guest)
     return this.onStart(action.guest, signal)

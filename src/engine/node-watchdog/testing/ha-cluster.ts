@@ -5,7 +5,7 @@ import type { Clock } from '../../../ports/clock.ts'
 import type { ApiOutcome, JournalPart } from '../../../ports/cluster.ts'
 import type { WritableCluster } from '../../../ports/write-access.ts'
 
-const NO = { ok: false, code: 'not-supported', sentence: 'This test asks for nothing like it.' } as const
+const NOT_SUPPORTED = { ok: false, code: 'not-supported', sentence: 'This test asks for nothing like it.' } as const
 
 /** A fake three-node cluster whose HA can be disarmed. One LRM releases its watchdog on each refresh. */
 export class HaCluster implements WritableCluster {
@@ -51,7 +51,7 @@ export class HaCluster implements WritableCluster {
   }
 
   async act(action: ClusterAction): Promise<ApiOutcome<undefined>> {
-    if (!('way' in action) || action.way !== 'disarm') return NO
+    if (!('way' in action) || action.way !== 'disarm') return NOT_SUPPORTED
     return action.do === 'arm-ha' ? this.#arm() : this.#disarm(action.mode ?? 'ignore')
   }
 
@@ -104,10 +104,10 @@ export class HaCluster implements WritableCluster {
   endpoints = () => []
   stats = () => []
   subscribe = () => () => {}
-  history = async () => NO
-  permissions = async () => NO
-  wakeAddress = async () => NO
-  mobility = async () => NO
-  lookAtGuest = async () => NO
+  history = async () => NOT_SUPPORTED
+  permissions = async () => NOT_SUPPORTED
+  wakeAddress = async () => NOT_SUPPORTED
+  mobility = async () => NOT_SUPPORTED
+  lookAtGuest = async () => NOT_SUPPORTED
   close = async () => {}
 }

@@ -1,6 +1,6 @@
-import type { InsideFacts } from '../../../core/node-watchdog/inside.ts'
+import type { NodeWatchdogFacts } from '../../../core/node-watchdog/inside.ts'
 import { inside } from '../../../core/node-watchdog/testing/sights.ts'
-import type { NodeAct, NodeShell } from '../../../ports/node-shell.ts'
+import type { NodeCommand, NodeShell } from '../../../ports/node-shell.ts'
 
 /** A fake shell on one node, which applies commands to its watchdog-mux and records them. */
 export class MuxShell implements NodeShell {
@@ -8,9 +8,9 @@ export class MuxShell implements NodeShell {
   running = true
   masked = false
   module = true
-  readonly acts: NodeAct[] = []
-  refuses: NodeAct | undefined
-  more: () => Partial<InsideFacts> = () => ({})
+  readonly acts: NodeCommand[] = []
+  refuses: NodeCommand | undefined
+  more: () => Partial<NodeWatchdogFacts> = () => ({})
 
   reaches(node: string): boolean {
     return node === 'pve1'
@@ -33,7 +33,7 @@ export class MuxShell implements NodeShell {
     return { ok: true as const, facts }
   }
 
-  async act(_node: string, act: NodeAct) {
+  async act(_node: string, act: NodeCommand) {
     this.acts.push(act)
     if (this.refuses === act) {
       return { ok: false, code: 'refused', sentence: 'pve1 refused.', mayHaveHappened: false } as const

@@ -72,9 +72,9 @@ export class IpmiServer extends SwitchServer implements Bmc {
     if (!datagram.subarray(0, 4).equals(RMCP_IPMI)) return undefined
     const packet = datagram.subarray(4)
     try {
-      if (packet[0] !== FORMAT_RMCP_PLUS) return answerWithoutSession(packet.subarray(10))
+      if (packet[0] !== FORMAT_RMCP_PLUS) return respondWithoutSession(packet.subarray(10))
       return this.#sessions.answer(packet, (message) =>
-        respond(message, this.#carryOut(commandOf(message), message.readUInt8(6))),
+        respond(message, this.#execute(commandOf(message), message.readUInt8(6))),
       )
     } catch {
       // A real BMC drops packets that it cannot parse.
@@ -82,7 +82,7 @@ export class IpmiServer extends SwitchServer implements Bmc {
     }
   }
 
-  #carryOut(command: number, argument: number): number[] {
+  #execute(command: number, argument: number): number[] {
     const chassis = this.site.strip.outlets[0] as Outlet
     switch (command) {
       case COMMAND.chassisStatus:
@@ -108,7 +108,7 @@ export class IpmiServer extends SwitchServer implements Bmc {
 const commandOf = (message: Buffer): number => ((message.readUInt8(1) >> 2) << 8) | message.readUInt8(5)
 
 /** Handles requests outside a session. The only reply is that channel 1 accepts named users, over IPMI 2.0 only. */
-function answerWithoutSession(message: Buffer): Buffer | undefined {
+function respondWithoutSession(message: Buffer): Buffer | undefined {
   if (commandOf(message) !== COMMAND.capabilities) return undefined
   const response = respond(message, [OK, 1, 0x80, 0x04, 0x02, 0, 0, 0, 0])
   return Buffer.concat([Buffer.alloc(9), Buffer.of(response.length), response])

@@ -63,7 +63,7 @@ export class RedfishServer extends HttpSwitchServer {
     if (location !== undefined) return { status: 308, headers: { location }, body: '' }
     if (method !== (path.endsWith(RESET) ? 'POST' : 'GET')) return error(405, 'OperationNotAllowed')
     if (path === '/redfish/v1') return { body: this.#root() }
-    if (!this.#admits(headers.authorization)) {
+    if (!this.#isAuthorized(headers.authorization)) {
       return { ...error(401, 'NoValidSession'), headers: { 'www-authenticate': 'Basic realm="Redfish"' } }
     }
     const systems = this.site.strip.outlets.slice(0, this.systemCount)
@@ -76,7 +76,7 @@ export class RedfishServer extends HttpSwitchServer {
     return method === 'GET' ? { body: this.#system(system) } : this.#reset(system, request)
   }
 
-  #admits(authorization = ''): boolean {
+  #isAuthorized(authorization = ''): boolean {
     const given = Buffer.from(/^Basic (.+)$/.exec(authorization)?.[1] ?? '', 'base64').toString()
     return this.login === undefined || given === `${this.login.username}:${this.login.password}`
   }

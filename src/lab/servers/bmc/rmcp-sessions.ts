@@ -66,7 +66,7 @@ export class RmcpSessions {
     )
     if (session === undefined) return undefined
     if (type === PAYLOAD.rakp1) return frame(type + 1, this.#challenge(session, payload))
-    if (type === PAYLOAD.rakp3) return frame(type + 1, this.#admit(session, payload))
+    if (type === PAYLOAD.rakp3) return frame(type + 1, this.#completeHandshake(session, payload))
     return type === PAYLOAD.sealedMessage ? this.#exchange(session, packet, payload, serve) : undefined
   }
 
@@ -74,7 +74,7 @@ export class RmcpSessions {
     return createHmac(SUITES[this.#bmc.cipher].hash, key).update(Buffer.concat(parts)).digest()
   }
 
-  #check(key: Buffer, ...parts: Buffer[]): Buffer {
+  #integrityCode(key: Buffer, ...parts: Buffer[]): Buffer {
     return this.#mac(key, ...parts).subarray(0, SUITES[this.#bmc.cipher].checkBytes)
   }
 
@@ -113,7 +113,7 @@ export class RmcpSessions {
     )
   }
 
-  #admit(session: Session, request: Buffer): Buffer {
+  #completeHandshake(session: Session, request: Buffer): Buffer {
     const { challenge } = session
     if (!challenge?.proof.equals(request.subarray(8))) return reply(request, session, STATUS.badIntegrity)
     session.key = challenge.key
@@ -121,7 +121,7 @@ export class RmcpSessions {
       request,
       session,
       STATUS.ok,
-      this.#check(challenge.key, challenge.random, request.subarray(4, 8), this.#bmc.guid),
+      this.#integrityCode(challenge.key, challenge.random, request.subarray(4, 8), this.#bmc.guid),
     )
   }
 
@@ -130,12 +130,12 @@ export class RmcpSessions {
     const signing = this.#mac(session.key, Buffer.alloc(20, 1))
     const key = this.#mac(session.key, Buffer.alloc(20, 2)).subarray(0, 16)
     const end = -SUITES[this.#bmc.cipher].checkBytes
-    if (!this.#check(signing, packet.subarray(0, end)).equals(packet.subarray(end))) return undefined
+    if (!this.#integrityCode(signing, packet.subarray(0, end)).equals(packet.subarray(end))) return undefined
     session.sequence += 1
     const framed = frame(PAYLOAD.sealedMessage, encrypt(key, serve(decrypt(key, payload))), session)
     // The header and ciphertext are multiples of four bytes, so the trailer needs two bytes of padding.
     const signed = Buffer.concat([framed, Buffer.of(0xff, 0xff, 2, 7)])
-    return Buffer.concat([signed, this.#check(signing, signed)])
+    return Buffer.concat([signed, this.#integrityCode(signing, signed)])
   }
 }
 

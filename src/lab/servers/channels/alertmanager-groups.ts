@@ -1,4 +1,4 @@
-export type HeldAlert = {
+export type StoredAlert = {
   readonly labels: Readonly<Record<string, string>>
   readonly annotations: Readonly<Record<string, string>>
   readonly fingerprint: string
@@ -11,13 +11,13 @@ export type HeldAlert = {
 }
 
 /** The grouping and timing of the only route. The defaults are the same as Alertmanager's. */
-export type RouteTimes = {
+export type RouteOptions = {
   readonly groupBy: readonly string[]
   readonly groupWaitMs: number
   readonly groupIntervalMs: number
   readonly repeatIntervalMs: number
 }
-export const ROUTE: RouteTimes = {
+export const DEFAULT_ROUTE: RouteOptions = {
   groupBy: ['alertname'],
   groupWaitMs: 30_000,
   groupIntervalMs: 300_000,
@@ -25,13 +25,13 @@ export const ROUTE: RouteTimes = {
 }
 
 /** One notification, which contains every alert of its group. */
-export type Notified = {
+export type SentNotification = {
   readonly atMs: number
-  readonly firing: readonly HeldAlert[]
-  readonly resolved: readonly HeldAlert[]
+  readonly firing: readonly StoredAlert[]
+  readonly resolved: readonly StoredAlert[]
 }
 
-type Group = { readonly alerts: Map<string, HeldAlert>; nextMs: number; hasFlushed: boolean }
+type Group = { readonly alerts: Map<string, StoredAlert>; nextMs: number; hasFlushed: boolean }
 type LogEntry = { readonly atMs: number; readonly firing: ReadonlySet<string>; readonly resolved: ReadonlySet<string> }
 
 /** The interval at which empty groups are removed. */
@@ -43,23 +43,23 @@ const CLEANUP_MS = 30_000
  * source of 0.25; 0.34 behaves the same. There are no timers: each call runs the overdue flushes in order.
  */
 export class AlertmanagerGroups {
-  readonly notified: Notified[] = []
-  readonly #route: RouteTimes
+  readonly notified: SentNotification[] = []
+  readonly #route: RouteOptions
   readonly #groups = new Map<string, Group>()
   /** Alertmanager keeps the notification log on disk, so the log survives a restart while the alerts do not. */
   readonly #log = new Map<string, LogEntry>()
 
-  constructor(route: RouteTimes) {
+  constructor(route: RouteOptions) {
     this.#route = route
   }
 
-  insert(alert: HeldAlert, nowMs: number): void {
+  insert(alert: StoredAlert, nowMs: number): void {
     this.advance(nowMs)
     const { groupBy, groupWaitMs } = this.#route
     const key = JSON.stringify(groupBy.map((name) => alert.labels[name] ?? ''))
     const known = this.#groups.get(key)
     const group =
-      known === undefined || this.#isGone(known, nowMs)
+      known === undefined || this.#isCleanedUp(known, nowMs)
         ? { alerts: new Map(), nextMs: nowMs + groupWaitMs, hasFlushed: false }
         : known
     this.#groups.set(key, group)
@@ -78,12 +78,12 @@ export class AlertmanagerGroups {
       group.nextMs += this.#route.groupIntervalMs
       group.hasFlushed = true
       this.#flush(key, group, atMs)
-      if (this.#isGone(group, nowMs)) this.#groups.delete(key)
+      if (this.#isCleanedUp(group, nowMs)) this.#groups.delete(key)
     }
   }
 
   /** Reports whether an empty group has been cleaned up. The next alert then starts a new group, which waits again. */
-  #isGone({ alerts, nextMs, hasFlushed }: Group, nowMs: number): boolean {
+  #isCleanedUp({ alerts, nextMs, hasFlushed }: Group, nowMs: number): boolean {
     return hasFlushed && alerts.size === 0 && nowMs - (nextMs - this.#route.groupIntervalMs) >= CLEANUP_MS
   }
 
@@ -105,8 +105,8 @@ export class AlertmanagerGroups {
 
   #needsUpdate(
     entry: LogEntry | undefined,
-    firing: readonly HeldAlert[],
-    resolved: readonly HeldAlert[],
+    firing: readonly StoredAlert[],
+    resolved: readonly StoredAlert[],
     atMs: number,
   ): boolean {
     // An alert that was never sent is not sent as resolved.
@@ -118,6 +118,6 @@ export class AlertmanagerGroups {
   }
 }
 
-function idsOf(alerts: readonly HeldAlert[]): ReadonlySet<string> {
+function idsOf(alerts: readonly StoredAlert[]): ReadonlySet<string> {
   return new Set(alerts.map(({ fingerprint }) => fingerprint))
 }

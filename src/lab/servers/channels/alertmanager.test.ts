@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { PUSHES, pushed } from '../../../../test/peers/alertmanager-pushes.ts'
-import { AlertmanagerManners } from './alertmanager.ts'
+import { AlertmanagerEmulator } from './alertmanager.ts'
 import { ChannelServer } from './channel-server.ts'
 
 let now = Date.UTC(2026, 2, 1)
-const manners = new AlertmanagerManners(() => now)
+const manners = new AlertmanagerEmulator(() => now)
 let server: ChannelServer
 beforeAll(async () => {
   server = await ChannelServer.open(manners)

@@ -1,6 +1,12 @@
 import { fingerprintOf } from '../../../core/alerts/fingerprint.ts'
-import { AlertmanagerGroups, type HeldAlert, type Notified, ROUTE, type RouteTimes } from './alertmanager-groups.ts'
-import type { ChannelManners, ChannelReply, ChannelRequest } from './channel-server.ts'
+import {
+  AlertmanagerGroups,
+  DEFAULT_ROUTE,
+  type RouteOptions,
+  type SentNotification,
+  type StoredAlert,
+} from './alertmanager-groups.ts'
+import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
 
 /** The default of Alertmanager's `global.resolve_timeout`. */
 const RESOLVE_TIMEOUT_MS = 300_000
@@ -16,22 +22,22 @@ const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/
  * skipped with 400 and the others are accepted. An alert expires at its end time unless it is pushed again, a restart
  * loses all alerts, and an alert that resolves before its first notification is never sent.
  */
-export class AlertmanagerManners implements ChannelManners {
+export class AlertmanagerEmulator implements ChannelEmulator {
   readonly name = 'alertmanager'
   /** All alerts by fingerprint, including resolved ones. */
-  readonly alerts = new Map<string, HeldAlert>()
+  readonly alerts = new Map<string, StoredAlert>()
   /** If set, every API request must carry this `Authorization` header. */
   authorization: string | undefined
   readonly #now: () => number
   readonly #groups: AlertmanagerGroups
 
-  constructor(now: () => number = Date.now, route: Partial<RouteTimes> = {}) {
+  constructor(now: () => number = Date.now, route: Partial<RouteOptions> = {}) {
     this.#now = now
-    this.#groups = new AlertmanagerGroups({ ...ROUTE, ...route })
+    this.#groups = new AlertmanagerGroups({ ...DEFAULT_ROUTE, ...route })
   }
 
   /** The notifications that have been sent so far. */
-  get notified(): readonly Notified[] {
+  get notified(): readonly SentNotification[] {
     this.#groups.advance(this.#now())
     return this.#groups.notified
   }
@@ -51,7 +57,7 @@ export class AlertmanagerManners implements ChannelManners {
     }
     if (path !== '/api/v2/alerts') return { status: 404, body: '404 page not found\n' }
     if (method === 'GET') return this.#list(request.query.getAll('filter'))
-    if (method === 'POST') return this.#take(request)
+    if (method === 'POST') return this.#postAlerts(request)
     return json(405, { code: 405, message: `method ${method} is not allowed, but [GET,POST] are` })
   }
 
@@ -60,7 +66,7 @@ export class AlertmanagerManners implements ChannelManners {
     return { status: 429, headers: { 'retry-after': '1' }, body: 'Too Many Requests\n' }
   }
 
-  #take({ headers, text }: ChannelRequest): ChannelReply {
+  #postAlerts({ headers, text }: ChannelRequest): ChannelReply {
     if (!/^application\/json\b/i.test(headers['content-type'] ?? '')) {
       const message = `unsupported media type "${headers['content-type'] ?? ''}", only [application/json] are allowed`
       return json(415, { code: 415, message })
@@ -72,14 +78,14 @@ export class AlertmanagerManners implements ChannelManners {
       return json(400, { code: 400, message: 'parsing alerts body from "" failed, because invalid character' })
     }
     if (!Array.isArray(posted)) return json(400, { code: 400, message: 'parsing alerts body from "" failed' })
-    const [misfit] = posted.flatMap(misfitsOf)
+    const [misfit] = posted.flatMap(schemaErrorsOf)
     if (misfit !== undefined) return json(misfit.status, { code: misfit.status, message: misfit.message })
-    const wrong = (posted as readonly Posted[]).flatMap((alert) => this.#put(alert))
+    const wrong = (posted as readonly PostedAlert[]).flatMap((alert) => this.#put(alert))
     return wrong.length === 0 ? { status: 200, body: '' } : json(400, wrong.join('; '))
   }
 
   /** Stores an alert. Returns the validation errors if it is rejected. */
-  #put(alert: Posted): readonly string[] {
+  #put(alert: PostedAlert): readonly string[] {
     const now = this.#now()
     const labels = Object.fromEntries(Object.entries(alert.labels).filter(([, value]) => value !== ''))
     const annotations = alert.annotations ?? {}
@@ -93,7 +99,7 @@ export class AlertmanagerManners implements ChannelManners {
     const generatorUrl = alert.generatorURL ?? ''
     const timeout = alert.endsAt === undefined
     const posted = { labels, annotations, fingerprint, startsMs, endsMs, timeout, updatedMs: now, generatorUrl }
-    const held = merged(this.alerts.get(fingerprint), posted)
+    const held = mergeAlert(this.alerts.get(fingerprint), posted)
     this.alerts.set(fingerprint, held)
     this.#groups.insert(held, now)
     return []
@@ -129,14 +135,14 @@ export class AlertmanagerManners implements ChannelManners {
  * If the time ranges do not overlap, the new alert replaces the old one. Otherwise the earlier start is kept. An end in
  * the past takes effect, and if both ends are in the future, the later one wins.
  */
-function merged(old: HeldAlert | undefined, posted: HeldAlert): HeldAlert {
+function mergeAlert(old: StoredAlert | undefined, posted: StoredAlert): StoredAlert {
   if (old === undefined) return posted
   const overlaps =
     (posted.endsMs > old.startsMs && posted.endsMs < old.endsMs) ||
     (posted.startsMs > old.startsMs && posted.startsMs < old.endsMs)
   if (!overlaps) return posted
   const now = posted.updatedMs
-  const isOver = (alert: HeldAlert) => alert.endsMs <= now
+  const isOver = (alert: StoredAlert) => alert.endsMs <= now
   const oldEndCounts = old.endsMs > posted.endsMs && (isOver(posted) ? isOver(old) : !old.timeout)
   return {
     ...posted,
@@ -145,7 +151,7 @@ function merged(old: HeldAlert | undefined, posted: HeldAlert): HeldAlert {
   }
 }
 
-type Posted = {
+type PostedAlert = {
   readonly labels: Record<string, string>
   readonly annotations?: Record<string, string>
   readonly startsAt?: string
@@ -154,7 +160,7 @@ type Posted = {
 }
 
 /** Returns the schema violations of an alert, with status 400 if it cannot be decoded and 422 otherwise. */
-function misfitsOf(alert: unknown): readonly { readonly status: 400 | 422; readonly message: string }[] {
+function schemaErrorsOf(alert: unknown): readonly { readonly status: 400 | 422; readonly message: string }[] {
   const undecodable = (what: string) => [
     { status: 400 as const, message: `parsing alerts body from "" failed: ${what}` },
   ]

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { LabFault } from '../lab-fault.ts'
+import { LabError } from '../lab-fault.ts'
 
 /**
  * How the server treats the next requests.
@@ -31,7 +31,7 @@ export type ChannelReply = {
 }
 
 /** Emulates one service: how it responds to a request, and what its 429 response looks like. */
-export interface ChannelManners {
+export interface ChannelEmulator {
   readonly name: string
   reply(request: ChannelRequest): ChannelReply
   rateLimited(request: ChannelRequest): ChannelReply
@@ -47,24 +47,24 @@ export class ChannelServer {
   modeCalls: number | undefined
   /** Every request that was received, regardless of the response. */
   readonly requests: ChannelRequest[] = []
-  readonly #manners: ChannelManners
+  readonly #emulator: ChannelEmulator
   readonly #server: Server
   readonly #watchers = new Set<() => void>()
-  readonly #slow = new Set<NodeJS.Timeout>()
+  readonly #slowTimers = new Set<NodeJS.Timeout>()
 
-  private constructor(manners: ChannelManners) {
-    this.#manners = manners
-    this.#server = createServer((incoming, outgoing) => void this.#take(incoming, outgoing))
+  private constructor(manners: ChannelEmulator) {
+    this.#emulator = manners
+    this.#server = createServer((incoming, outgoing) => void this.#handleRequest(incoming, outgoing))
   }
 
   /** Starts a server; port 0 picks a free port. Throws `LabFault` if it cannot listen. */
-  static async open(manners: ChannelManners, address = '127.0.0.1', port = 0): Promise<ChannelServer> {
+  static async open(manners: ChannelEmulator, address = '127.0.0.1', port = 0): Promise<ChannelServer> {
     const server = new ChannelServer(manners)
     await new Promise<void>((resolve, reject) => {
       server.#server.once('error', (error: NodeJS.ErrnoException) => {
         const inUse = error.code === 'EADDRINUSE'
         const sentence = `the lab cannot listen on ${address}:${port} (${error.code ?? error.message})`
-        reject(new LabFault(inUse ? 'address-in-use' : 'cannot-listen', sentence))
+        reject(new LabError(inUse ? 'address-in-use' : 'cannot-listen', sentence))
       })
       server.#server.listen(port, address, resolve)
     })
@@ -83,12 +83,12 @@ export class ChannelServer {
   }
 
   async stop(): Promise<void> {
-    for (const timer of this.#slow) clearTimeout(timer)
+    for (const timer of this.#slowTimers) clearTimeout(timer)
     this.#server.closeAllConnections()
     await new Promise((resolve) => this.#server.close(resolve))
   }
 
-  async #take(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
+  async #handleRequest(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
     const request = await read(incoming)
     if (request === undefined) return
     this.requests.push(request)
@@ -98,7 +98,7 @@ export class ChannelServer {
       const reply = this.#replyOf(request, mode)
       const answer = () => outgoing.writeHead(reply.status, reply.headers).end(reply.body)
       if (mode === 'lost') incoming.socket.resetAndDestroy()
-      else if (mode === 'slow') this.#later(answer)
+      else if (mode === 'slow') this.#respondSlowly(answer)
       else answer()
     }
     for (const watcher of [...this.#watchers]) watcher()
@@ -112,19 +112,19 @@ export class ChannelServer {
   }
 
   #replyOf(request: ChannelRequest, mode: ChannelMode): ChannelReply {
-    if (mode === 'ratelimit') return this.#manners.rateLimited(request)
+    if (mode === 'ratelimit') return this.#emulator.rateLimited(request)
     if (mode === 'error') return { status: 500, body: 'Internal Server Error' }
     if (mode === 'not-found') return { status: 404, body: '{"message":"Not Found"}' }
     if (mode === 'garbage') return { status: 200, body: '<html>It works!</html>' }
-    return this.#manners.reply(request)
+    return this.#emulator.reply(request)
   }
 
-  #later(answer: () => void): void {
+  #respondSlowly(answer: () => void): void {
     const timer = setTimeout(() => {
-      this.#slow.delete(timer)
+      this.#slowTimers.delete(timer)
       answer()
     }, this.slowMs)
-    this.#slow.add(timer)
+    this.#slowTimers.add(timer)
   }
 }
 

@@ -26,21 +26,21 @@ export type DiscordBody = {
   readonly allowed_mentions?: AllowedMentions
 }
 
-type Anything = Readonly<Record<string, unknown>>
+type JsonObject = Readonly<Record<string, unknown>>
 
 /**
  * Validates a body against Discord's documentation of webhooks and messages, and returns the first error. Like Discord,
  * it measures text after trimming.
  */
-export function formError(body: Anything): FormError | undefined {
+export function formError(body: JsonObject): FormError | undefined {
   const { content, username, avatar_url: avatar, embeds, allowed_mentions: mentions } = body
   return (
-    (content === null ? undefined : text(content, 'content', 0, 2000)) ??
-    text(username, 'username', 1, 80) ??
+    (content === null ? undefined : textError(content, 'content', 0, 2000)) ??
+    textError(username, 'username', 1, 80) ??
     (typeof username === 'string' && /clyde|discord/i.test(username)
       ? { at: 'username', code: 'USERNAME_INVALID_CONTAINS' }
       : undefined) ??
-    address(avatar, 'avatar_url') ??
+    urlError(avatar, 'avatar_url') ??
     embedsError(embeds) ??
     mentionsError(mentions)
   )
@@ -65,13 +65,13 @@ function embedError(embed: unknown, at: string): FormError | undefined {
     return { at, code: 'BASE_TYPE_REQUIRED' }
   }
   return (
-    text(title, `${at}.title`, 0, 256) ??
-    text(description, `${at}.description`, 0, 4096) ??
-    address(url, `${at}.url`) ??
-    colour(color, `${at}.color`) ??
-    moment(timestamp, `${at}.timestamp`) ??
-    named(footer, 'text', `${at}.footer`, 2048) ??
-    named(author, 'name', `${at}.author`, 256) ??
+    textError(title, `${at}.title`, 0, 256) ??
+    textError(description, `${at}.description`, 0, 4096) ??
+    urlError(url, `${at}.url`) ??
+    colourError(color, `${at}.color`) ??
+    timestampError(timestamp, `${at}.timestamp`) ??
+    requiredTextError(footer, 'text', `${at}.footer`, 2048) ??
+    requiredTextError(author, 'name', `${at}.author`, 256) ??
     fieldsError(fields, `${at}.fields`)
   )
 }
@@ -81,7 +81,9 @@ function fieldsError(fields: unknown, at: string): FormError | undefined {
   if (!Array.isArray(fields)) return { at, code: 'LIST_TYPE_CONVERT' }
   if (fields.length > 25) return { at, code: 'BASE_TYPE_MAX_LENGTH' }
   for (const [index, field] of fields.entries()) {
-    const error = named(field, 'name', `${at}.${index}`, 256) ?? named(field, 'value', `${at}.${index}`, 1024)
+    const error =
+      requiredTextError(field, 'name', `${at}.${index}`, 256) ??
+      requiredTextError(field, 'value', `${at}.${index}`, 1024)
     if (error !== undefined) return error
   }
   return undefined
@@ -112,7 +114,7 @@ function sizeOf({ title, description, footer, author, fields = [] }: DiscordEmbe
   return texts.reduce((sum, words) => sum + (words?.trim().length ?? 0), 0)
 }
 
-function text(value: unknown, at: string, least: number, most: number): FormError | undefined {
+function textError(value: unknown, at: string, least: number, most: number): FormError | undefined {
   if (value === undefined) return undefined
   if (typeof value !== 'string') return { at, code: 'STRING_TYPE_CONVERT' }
   const { length } = value.trim()
@@ -121,33 +123,33 @@ function text(value: unknown, at: string, least: number, most: number): FormErro
 }
 
 /** Validates an optional part of an embed. If the part is present, its text is required. */
-function named(value: unknown, key: string, at: string, most: number): FormError | undefined {
+function requiredTextError(value: unknown, key: string, at: string, most: number): FormError | undefined {
   if (value === undefined) return undefined
   if (!isMap(value)) return { at, code: 'MODEL_TYPE_CONVERT' }
   return value[key] === undefined
     ? { at: `${at}.${key}`, code: 'BASE_TYPE_REQUIRED' }
-    : text(value[key], `${at}.${key}`, 1, most)
+    : textError(value[key], `${at}.${key}`, 1, most)
 }
 
-function colour(value: unknown, at: string): FormError | undefined {
+function colourError(value: unknown, at: string): FormError | undefined {
   const fits =
     value === undefined || (Number.isInteger(value) && (value as number) >= 0 && (value as number) <= 0xff_ff_ff)
   return fits ? undefined : { at, code: 'NUMBER_TYPE_COERCE' }
 }
 
-function moment(value: unknown, at: string): FormError | undefined {
+function timestampError(value: unknown, at: string): FormError | undefined {
   const ISO = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/
   const fits = value === undefined || (typeof value === 'string' && ISO.test(value) && !Number.isNaN(Date.parse(value)))
   return fits ? undefined : { at, code: 'DATE_TIME_TYPE_PARSE' }
 }
 
-function address(value: unknown, at: string): FormError | undefined {
+function urlError(value: unknown, at: string): FormError | undefined {
   if (value === undefined || (typeof value === 'string' && /^https?:$/.test(URL.parse(value)?.protocol ?? ''))) {
     return undefined
   }
   return { at, code: 'URL_TYPE_INVALID_URL' }
 }
 
-function isMap(value: unknown): value is Anything {
+function isMap(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

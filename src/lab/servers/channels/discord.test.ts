@@ -1,14 +1,14 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { ChannelServer } from './channel-server.ts'
-import { DiscordManners } from './discord.ts'
+import { DiscordEmulator } from './discord.ts'
 
 const THREAD = '1100000000000000001'
-let manners: DiscordManners
+let manners: DiscordEmulator
 let server: ChannelServer
 let now = 0
 beforeEach(async () => {
   now = 0
-  manners = new DiscordManners({ threads: [THREAD], bucket: { calls: 3, windowMs: 2000, now: () => now } })
+  manners = new DiscordEmulator({ threads: [THREAD], bucket: { calls: 3, windowMs: 2000, now: () => now } })
   server = await ChannelServer.open(manners)
 })
 afterEach(() => server.stop())

@@ -1,5 +1,5 @@
 import { Bucket, type BucketOptions, type BucketState } from './bucket.ts'
-import type { ChannelManners, ChannelReply, ChannelRequest } from './channel-server.ts'
+import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
 import { type AllowedMentions, type DiscordBody, type DiscordEmbed, formError } from './discord-form.ts'
 
 /** A message in the channel, with all edits applied. */
@@ -26,10 +26,10 @@ export type DiscordOptions = {
   readonly retryAfter?: number
 }
 
-type Fixed = 'foreign' | 'old'
-const FIXED: Readonly<Record<Fixed, () => ChannelReply>> = {
-  foreign: () => problem(403, 'Cannot edit a message authored by another user', 50_005),
-  old: () => problem(429, 'Maximum number of edits to messages older than 1 hour reached. Try again later', 30_046),
+type EditBlock = 'foreign' | 'old'
+const EDIT_BLOCK_REPLIES: Readonly<Record<EditBlock, () => ChannelReply>> = {
+  foreign: () => errorReply(403, 'Cannot edit a message authored by another user', 50_005),
+  old: () => errorReply(429, 'Maximum number of edits to messages older than 1 hour reached. Try again later', 30_046),
 }
 
 const PATH = /^\/api(?:\/v(?:6|7|8|9|10))?\/webhooks\/(\d+)\/([\w-]+)(?:\/messages\/(\d+))?$/
@@ -38,7 +38,7 @@ const PATH = /^\/api(?:\/v(?:6|7|8|9|10))?\/webhooks\/(\d+)\/([\w-]+)(?:\/messag
  * Emulates a Discord webhook as strictly as https://docs.discord.com/developers/resources/webhook describes it. It
  * records each message and the mentions that caused a ping.
  */
-export class DiscordManners implements ChannelManners {
+export class DiscordEmulator implements ChannelEmulator {
   readonly name = 'discord'
   readonly webhookId: string
   readonly token: string
@@ -49,7 +49,7 @@ export class DiscordManners implements ChannelManners {
   readonly #messages = new Map<string, DiscordMessage>()
   readonly #archived = new Set<string>()
   /** The messages that can no longer be edited, with the reason for each. */
-  readonly #fixed = new Map<string, Fixed>()
+  readonly #editBlocks = new Map<string, EditBlock>()
   #lastId = 1_200_000_000_000_000_000n
 
   constructor(options: DiscordOptions = {}) {
@@ -72,7 +72,7 @@ export class DiscordManners implements ChannelManners {
   }
 
   /** Deletes a message, as a moderator would. */
-  takeAway(id: string): void {
+  deleteMessage(id: string): void {
     this.#messages.delete(id)
   }
 
@@ -88,8 +88,8 @@ export class DiscordManners implements ChannelManners {
    * Makes edits of a message fail. With `foreign`, another webhook posted it. With `old`, it is more than an hour old
    * and has been edited too often.
    */
-  fix(id: string, why: Fixed): void {
-    this.#fixed.set(id, why)
+  blockEdits(id: string, why: EditBlock): void {
+    this.#editBlocks.set(id, why)
   }
 
   rateLimited(): ChannelReply {
@@ -100,44 +100,45 @@ export class DiscordManners implements ChannelManners {
 
   reply(request: ChannelRequest): ChannelReply {
     // Discord's proxy rejects requests without a user agent: https://docs.discord.com/developers/reference#user-agent
-    if (request.headers['user-agent'] === undefined) return problem(403, 'internal network error', 40_333)
+    if (request.headers['user-agent'] === undefined) return errorReply(403, 'internal network error', 40_333)
     const [, webhook, token, message] = PATH.exec(request.path) ?? []
-    if (webhook === undefined) return problem(404, '404: Not Found', 0)
-    if (webhook !== this.webhookId) return problem(404, 'Unknown Webhook', 10_015)
+    if (webhook === undefined) return errorReply(404, '404: Not Found', 0)
+    if (webhook !== this.webhookId) return errorReply(404, 'Unknown Webhook', 10_015)
     const state = this.#bucket.take()
     const headers = this.#rateHeaders(state)
     if (!state.taken) return withHeaders(this.#exhausted(state), headers)
-    const reply = token === this.token ? this.#answer(request, message) : problem(401, 'Invalid Webhook Token', 50_027)
+    const reply =
+      token === this.token ? this.#answer(request, message) : errorReply(401, 'Invalid Webhook Token', 50_027)
     return withHeaders(reply, headers)
   }
 
   #answer(request: ChannelRequest, message: string | undefined): ChannelReply {
     const thread = request.query.get('thread_id') ?? undefined
-    if (thread !== undefined && !this.#threads.has(thread)) return problem(400, 'Unknown Channel', 10_003)
+    if (thread !== undefined && !this.#threads.has(thread)) return errorReply(400, 'Unknown Channel', 10_003)
     if (message === undefined) {
-      return request.method === 'POST' ? this.#post(request, thread) : problem(405, '405: Method Not Allowed', 0)
+      return request.method === 'POST' ? this.#post(request, thread) : errorReply(405, '405: Method Not Allowed', 0)
     }
     const found = this.#messages.get(message)
-    if (found === undefined || found.thread !== thread) return problem(404, 'Unknown Message', 10_008)
+    if (found === undefined || found.thread !== thread) return errorReply(404, 'Unknown Message', 10_008)
     if (request.method === 'GET') return json(200, found)
-    if (thread !== undefined && this.#archived.has(thread)) return problem(400, 'Thread is archived', 50_083)
-    const fixed = this.#fixed.get(message)
-    if (fixed !== undefined) return FIXED[fixed]()
+    if (thread !== undefined && this.#archived.has(thread)) return errorReply(400, 'Thread is archived', 50_083)
+    const fixed = this.#editBlocks.get(message)
+    if (fixed !== undefined) return EDIT_BLOCK_REPLIES[fixed]()
     if (request.method === 'PATCH') return this.#edit(request, found)
-    if (request.method !== 'DELETE') return problem(405, '405: Method Not Allowed', 0)
+    if (request.method !== 'DELETE') return errorReply(405, '405: Method Not Allowed', 0)
     this.#messages.delete(message)
     return { status: 204, body: '' }
   }
 
   #post(request: ChannelRequest, thread: string | undefined): ChannelReply {
     if (this.#forum && thread === undefined) {
-      return problem(400, 'Webhooks posted to forum channels must have a thread_name or thread_id', 220_001)
+      return errorReply(400, 'Webhooks posted to forum channels must have a thread_name or thread_id', 220_001)
     }
     const body = bodyOf(request)
     if ('status' in body) return body
     const content = (body.content ?? '').trim()
-    const embeds = shown(body.embeds ?? [])
-    if (content === '' && embeds.length === 0) return problem(400, 'Cannot send an empty message', 50_006)
+    const embeds = dedupeEmbeds(body.embeds ?? [])
+    if (content === '' && embeds.length === 0) return errorReply(400, 'Cannot send an empty message', 50_006)
     this.#lastId += 4_194_304n
     const message: DiscordMessage = {
       id: String(this.#lastId),
@@ -157,8 +158,8 @@ export class DiscordManners implements ChannelManners {
     const body = bodyOf(request)
     if ('status' in body) return body
     const content = body.content === undefined ? found.content : (body.content ?? '').trim()
-    const embeds = body.embeds === undefined ? found.embeds : shown(body.embeds)
-    if (content === '' && embeds.length === 0) return problem(400, 'Cannot send an empty message', 50_006)
+    const embeds = body.embeds === undefined ? found.embeds : dedupeEmbeds(body.embeds)
+    if (content === '' && embeds.length === 0) return errorReply(400, 'Cannot send an empty message', 50_006)
     const edited = { ...found, content, embeds, edits: found.edits + 1 }
     this.#messages.set(found.id, edited)
     return json(200, edited)
@@ -182,7 +183,7 @@ export class DiscordManners implements ChannelManners {
 
 function bodyOf({ headers, text }: ChannelRequest): DiscordBody | ChannelReply {
   if (!/^application\/json\b/.test(headers['content-type'] ?? '')) {
-    return problem(400, 'Expected "Content-Type" header to be one of {"application/json"}.', 50_035)
+    return errorReply(400, 'Expected "Content-Type" header to be one of {"application/json"}.', 50_035)
   }
   let body: unknown
   try {
@@ -191,7 +192,7 @@ function bodyOf({ headers, text }: ChannelRequest): DiscordBody | ChannelReply {
     body = undefined
   }
   if (typeof body !== 'object' || body === null || Array.isArray(body)) {
-    return problem(400, 'The request body contains invalid JSON.', 50_109)
+    return errorReply(400, 'The request body contains invalid JSON.', 50_109)
   }
   const error = formError(body as Record<string, unknown>)
   if (error === undefined) return body as DiscordBody
@@ -200,7 +201,7 @@ function bodyOf({ headers, text }: ChannelRequest): DiscordBody | ChannelReply {
 }
 
 /** Removes embeds with a duplicate URL, because Discord shows only the first. */
-function shown(embeds: readonly DiscordEmbed[]): DiscordEmbed[] {
+function dedupeEmbeds(embeds: readonly DiscordEmbed[]): DiscordEmbed[] {
   const urls = new Set<string>()
   return embeds.filter(({ url }) => url === undefined || (!urls.has(url) && urls.add(url)))
 }
@@ -217,7 +218,7 @@ function pingedBy(content: string, allowed: AllowedMentions = { parse: ['roles',
   return [...pinged]
 }
 
-function problem(status: number, message: string, code: number): ChannelReply {
+function errorReply(status: number, message: string, code: number): ChannelReply {
   return json(status, { message, code })
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { ChannelRequest } from './channel-server.ts'
-import { GotifyManners } from './gotify.ts'
+import { GotifyEmulator } from './gotify.ts'
 
 const request = (token: string, body: unknown, own: Partial<ChannelRequest> = {}): ChannelRequest => ({
   method: 'POST',
@@ -11,7 +11,7 @@ const request = (token: string, body: unknown, own: Partial<ChannelRequest> = {}
   ...own,
 })
 const list = (token: string, query: string) => request(token, '', { method: 'GET', query: new URLSearchParams(query) })
-const gotify = () => new GotifyManners({ appToken: 'app', clientToken: 'client' })
+const gotify = () => new GotifyEmulator({ appToken: 'app', clientToken: 'client' })
 
 describe('an application', () => {
   it('Gotify stores a message that an application posts', () => {
@@ -43,7 +43,7 @@ describe('an application', () => {
     expect(gotify().reply(request('app', body, { headers: {} })).status).toBe(401)
     expect(gotify().reply(request('app', body, { path: '/' })).status).toBe(404)
     expect(gotify().reply(request('app', body, { headers: { 'x-gotify-key': 'app' } })).status).toBe(400)
-    const below = new GotifyManners({ appToken: 'app', path: '/gotify' })
+    const below = new GotifyEmulator({ appToken: 'app', path: '/gotify' })
     expect(below.reply(request('app', body, { path: '/gotify/message' })).status).toBe(200)
   })
 })

@@ -1,4 +1,4 @@
-import type { ChannelManners, ChannelReply, ChannelRequest } from './channel-server.ts'
+import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
 
 export type GotifyMessage = {
   readonly id: number
@@ -23,7 +23,7 @@ const APPLICATION = 'Proxmox'
  * Emulates a Gotify server, based on its API documentation and source. An application posts messages and a client reads
  * them. It rejects the same requests as the real server, and records the messages that it accepts.
  */
-export class GotifyManners implements ChannelManners {
+export class GotifyEmulator implements ChannelEmulator {
   readonly name = 'gotify'
   readonly messages: GotifyMessage[] = []
   readonly appToken: string
@@ -60,7 +60,7 @@ export class GotifyManners implements ChannelManners {
     if (!/^application\/json\b/.test(headers['content-type'] ?? '')) {
       return refusal(400, 'Bad Request', "Field 'message' is required")
     }
-    const given = objectIn(text)
+    const given = parseObject(text)
     if (given === undefined) return refusal(400, 'Bad Request', 'invalid character in JSON')
     const { title = '', message = '', priority = 0, extras } = given
     if (typeof message !== 'string' || typeof title !== 'string') return refusal(400, 'Bad Request', 'cannot unmarshal')
@@ -107,7 +107,7 @@ function json(status: number, body: object): ChannelReply {
   return { status, headers: { 'content-type': 'application/json; charset=utf-8' }, body: JSON.stringify(body) }
 }
 
-function objectIn(text: string): Readonly<Record<string, unknown>> | undefined {
+function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {
   try {
     const value: unknown = JSON.parse(text)
     return isObject(value) ? value : undefined

@@ -14,11 +14,11 @@ type Publication = {
 /** A message as subscribers see it. */
 export type NtfyMessage = Publication & { readonly id: string; readonly time: number; readonly event: 'message' }
 
-type Found = { readonly publication: Publication } | { readonly code: number; readonly error: string }
+type ParsedPublication = { readonly publication: Publication } | { readonly code: number; readonly error: string }
 
 const NAME = /^[-_A-Za-z0-9]{1,64}$/
 const MAX_ACTIONS = 3
-const KINDS: Readonly<Record<string, (value: unknown) => boolean>> = {
+const FIELD_VALIDATORS: Readonly<Record<string, (value: unknown) => boolean>> = {
   topic: isText,
   message: isText,
   title: isText,
@@ -30,16 +30,19 @@ const KINDS: Readonly<Record<string, (value: unknown) => boolean>> = {
 }
 
 /** Parses a publish request, or returns the error that ntfy would. Unknown fields are ignored. */
-export function publicationIn(text: string, limits: { messageLimit: number; titleLimit: number | undefined }): Found {
+export function parsePublication(
+  text: string,
+  limits: { messageLimit: number; titleLimit: number | undefined },
+): ParsedPublication {
   const wrong = (code: number, error: string) => ({ code, error })
-  const given = objectIn(text)
-  if (given === undefined || Object.entries(given).some(([key, value]) => KINDS[key]?.(value) === false)) {
+  const given = parseObject(text)
+  if (given === undefined || Object.entries(given).some(([key, value]) => FIELD_VALIDATORS[key]?.(value) === false)) {
     return wrong(40_024, 'invalid request: request body must be valid JSON')
   }
   const { topic, title, priority = 0, tags = [], click, actions = [], sequence_id } = given as Partial<Publication>
   if (topic === undefined || !NAME.test(topic)) return wrong(40_009, 'invalid request: topic invalid')
   if (priority < 0 || priority > 5) return wrong(40_007, 'invalid priority parameter')
-  const bad = badAction(actions)
+  const bad = actionError(actions)
   if (bad !== undefined) return wrong(40_018, `invalid request: actions invalid, ${bad}`)
   if (sequence_id !== undefined && !NAME.test(sequence_id)) return wrong(40_049, 'invalid request: sequence ID invalid')
   if (limits.titleLimit !== undefined && Buffer.byteLength(title ?? '') > limits.titleLimit) {
@@ -63,7 +66,7 @@ export function publicationIn(text: string, limits: { messageLimit: number; titl
   }
 }
 
-function badAction(actions: readonly NtfyAction[]): string | undefined {
+function actionError(actions: readonly NtfyAction[]): string | undefined {
   if (actions.length > MAX_ACTIONS) return `only ${MAX_ACTIONS} actions allowed`
   for (const { action, label, url } of actions) {
     if (!['view', 'broadcast', 'http'].includes(action)) return `action '${action}' unknown`
@@ -84,7 +87,7 @@ function decodeWords(title: string): string {
   )
 }
 
-function objectIn(text: string): Readonly<Record<string, unknown>> | undefined {
+function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {
   try {
     const value: unknown = JSON.parse(text)
     return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { ChannelRequest } from './channel-server.ts'
-import { NtfyManners, type NtfyOptions } from './ntfy.ts'
+import { NtfyEmulator, type NtfyOptions } from './ntfy.ts'
 
 const post = (body: unknown, headers: ChannelRequest['headers'] = {}): ChannelRequest => ({
   method: 'POST',
@@ -18,7 +18,7 @@ const get = (query: string, headers: ChannelRequest['headers'] = {}): ChannelReq
 const code = ({ body }: { readonly body: string }) => JSON.parse(body).code
 const idsIn = (body: string) => body.split('\n').flatMap((line) => (line === '' ? [] : [JSON.parse(line).id]))
 const least = { topic: 'alerts', message: 'hello' }
-const ntfy = (options: NtfyOptions = {}) => new NtfyManners({ now: () => 5000, ...options })
+const ntfy = (options: NtfyOptions = {}) => new NtfyEmulator({ now: () => 5000, ...options })
 
 describe('publishing', () => {
   it('ntfy returns the published message as subscribers see it', () => {
@@ -83,7 +83,7 @@ describe('authentication', () => {
 describe('polling', () => {
   it('polling ntfy returns the messages after a given message or time', () => {
     let now = 0
-    const server = new NtfyManners({ now: () => now })
+    const server = new NtfyEmulator({ now: () => now })
     for (now of [1000, 2000, 3000]) server.reply(post(least))
     const poll = (query: string) => idsIn(server.reply(get(`poll=1&${query}`)).body)
     expect(poll('')).toHaveLength(3)
@@ -100,7 +100,7 @@ describe('polling', () => {
 describe('rate limiting', () => {
   it('ntfy allows a burst of requests and then one every five seconds', () => {
     let now = 0
-    const server = new NtfyManners({ now: () => now })
+    const server = new NtfyEmulator({ now: () => now })
     const statuses = (count: number) => Array.from({ length: count }, () => server.reply(post(least)).status)
     expect(statuses(61)).toEqual([...Array(60).fill(200), 429])
     now = 4999

@@ -1,5 +1,5 @@
-import type { ChannelManners, ChannelReply, ChannelRequest } from './channel-server.ts'
-import { type NtfyMessage, publicationIn } from './ntfy-publication.ts'
+import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
+import { type NtfyMessage, parsePublication } from './ntfy-publication.ts'
 
 export type NtfyOptions = {
   /** The required `Authorization` header, `Bearer TOKEN` or `Basic ...`. If it is unset, any client may publish. */
@@ -24,7 +24,7 @@ const ID = /^[A-Za-z0-9]{12}$/
  * Emulates an ntfy server, based on docs.ntfy.sh and its source. It supports publishing JSON to the root URL and
  * polling a topic. It rejects the same requests as the real server, and records the messages that it accepts.
  */
-export class NtfyManners implements ChannelManners {
+export class NtfyEmulator implements ChannelEmulator {
   readonly name = 'ntfy'
   readonly messages: NtfyMessage[] = []
   readonly #options: Required<Omit<NtfyOptions, 'authorization' | 'titleLimit'>> & NtfyOptions
@@ -48,7 +48,7 @@ export class NtfyManners implements ChannelManners {
   }
 
   reply(request: ChannelRequest): ChannelReply {
-    if (!this.#admits()) return this.rateLimited()
+    if (!this.#takeRateToken()) return this.rateLimited()
     if (request.method === 'POST' && request.path === '/') return this.#publish(request)
     const [, , sequence] = CLEAR.exec(request.path) ?? []
     if (request.method === 'PUT' && sequence !== undefined) return this.#clear(request, sequence)
@@ -62,7 +62,7 @@ export class NtfyManners implements ChannelManners {
     return refusal(429, 42_901, 'limit reached: too many requests, please be nice')
   }
 
-  #admits(): boolean {
+  #takeRateToken(): boolean {
     const { burst, refillMs, now } = this.#options
     const refilled = Math.floor((now() - this.#filledMs) / refillMs)
     if (refilled > 0) {
@@ -86,7 +86,7 @@ export class NtfyManners implements ChannelManners {
   #publish(request: ChannelRequest): ChannelReply {
     const { messageLimit, titleLimit, now } = this.#options
     if (Buffer.byteLength(request.text) > 2 * messageLimit) return refusal(413, 41_303, 'JSON body too large')
-    const found = publicationIn(request.text, { messageLimit, titleLimit })
+    const found = parsePublication(request.text, { messageLimit, titleLimit })
     if ('error' in found) return refusal(400, found.code, found.error)
     const denied = this.#refusedAccess(request)
     if (denied !== undefined) return denied

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { ChannelRequest } from './channel-server.ts'
-import { PushoverManners } from './pushover.ts'
+import { PushoverEmulator } from './pushover.ts'
 
 function request(form: Readonly<Record<string, string>>, own: Partial<ChannelRequest> = {}): ChannelRequest {
   return {
@@ -12,7 +12,7 @@ function request(form: Readonly<Record<string, string>>, own: Partial<ChannelReq
     ...own,
   }
 }
-const server = () => new PushoverManners()
+const server = () => new PushoverEmulator()
 const { token, user } = server()
 const least = { token, user, message: 'hello' }
 
@@ -71,7 +71,7 @@ describe('the Pushover emulator', () => {
   })
 
   it('Pushover rejects a message once the monthly quota is used up', () => {
-    const pushover = new PushoverManners({ monthlyLimit: 1, resetSeconds: 77 })
+    const pushover = new PushoverEmulator({ monthlyLimit: 1, resetSeconds: 77 })
     expect(pushover.reply(request(least)).status).toBe(200)
     expect(pushover.reply(request(least))).toMatchObject({
       status: 429,

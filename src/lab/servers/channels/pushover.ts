@@ -1,4 +1,4 @@
-import type { ChannelManners, ChannelReply, ChannelRequest } from './channel-server.ts'
+import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
 
 export type PushoverMessage = Readonly<Record<string, string>>
 
@@ -23,7 +23,7 @@ const MAX_CHARACTERS = { title: 250, message: 1024, url: 512, url_title: 100 }
  * Emulates Pushover's message API as pushover.net/api describes it. Like the real service, it lists all validation
  * errors in one response. It records the messages that it accepts.
  */
-export class PushoverManners implements ChannelManners {
+export class PushoverEmulator implements ChannelEmulator {
   readonly name = 'pushover'
   readonly messages: PushoverMessage[] = []
   /** The emergency messages that repeat until they are acknowledged, keyed by receipt. */
@@ -47,7 +47,7 @@ export class PushoverManners implements ChannelManners {
     if (request.method !== 'POST' || (!isCancel && request.path !== '/1/messages.json')) {
       return { status: 404, body: 'Not Found' }
     }
-    const form = formIn(request)
+    const form = parseForm(request)
     if (form.token !== this.token) {
       return this.#refuse({ token: 'invalid' }, ['application token is invalid, see https://pushover.net/api'])
     }
@@ -55,7 +55,7 @@ export class PushoverManners implements ChannelManners {
     if (form.user !== this.user) {
       return this.#refuse({ user: 'invalid' }, ['user identifier is not a valid user, group, or subscribed user key'])
     }
-    const [field, ...errors] = [...faultsOf(form)]
+    const [field, ...errors] = [...validationErrorsOf(form)]
     if (field !== undefined)
       return this.#refuse(
         { [field.name]: 'invalid' },
@@ -110,20 +110,20 @@ export class PushoverManners implements ChannelManners {
   }
 }
 
-function formIn({ headers, text }: ChannelRequest): PushoverMessage {
+function parseForm({ headers, text }: ChannelRequest): PushoverMessage {
   const form = /^application\/x-www-form-urlencoded\b/.test(headers['content-type'] ?? '')
   return form ? Object.fromEntries(new URLSearchParams(text)) : {}
 }
 
-function* faultsOf(form: PushoverMessage): Generator<{ readonly name: string; readonly says: string }> {
+function* validationErrorsOf(form: PushoverMessage): Generator<{ readonly name: string; readonly says: string }> {
   if ((form.message ?? '').trim() === '') yield { name: 'message', says: 'message cannot be blank' }
   for (const [name, max] of Object.entries(MAX_CHARACTERS)) {
     if ([...(form[name] ?? '')].length > max) yield { name, says: `${name} is longer than ${max} characters` }
   }
   if (!/^(?:-[12]|[012])$/.test(form.priority ?? '0')) yield { name: 'priority', says: 'priority is invalid' }
   if (form.priority === '2') {
-    const retry = whole(form.retry)
-    const expire = whole(form.expire)
+    const retry = parseWholeNumber(form.retry)
+    const expire = parseWholeNumber(form.expire)
     if (retry === undefined || retry < 30)
       yield { name: 'retry', says: 'retry must be supplied and at least 30 seconds' }
     if (expire === undefined || expire < 1 || expire > 10_800) {
@@ -136,6 +136,6 @@ function* faultsOf(form: PushoverMessage): Generator<{ readonly name: string; re
   }
 }
 
-function whole(text: string | undefined): number | undefined {
+function parseWholeNumber(text: string | undefined): number | undefined {
   return text !== undefined && /^\d+$/.test(text) ? Number(text) : undefined
 }

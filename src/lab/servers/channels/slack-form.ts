@@ -1,4 +1,4 @@
-type Anything = Readonly<Record<string, unknown>>
+type JsonObject = Readonly<Record<string, unknown>>
 
 /** The keys that each block type allows in addition to `type` and `block_id`. */
 const BLOCKS: Readonly<Record<string, readonly string[]>> = {
@@ -12,10 +12,10 @@ const BLOCKS: Readonly<Record<string, readonly string[]>> = {
  * The limit on the total text length of a message. It is undocumented, but slightly above this length Slack returns
  * `msg_blocks_too_long`.
  */
-const MAX_IN_ALL = 13_000
+const MAX_TOTAL_TEXT = 13_000
 
 /** Returns Slack's error code for an invalid message, according to its documentation of webhooks and Block Kit. */
-export function refusalOf(message: Anything): string | undefined {
+export function slackErrorOf(message: JsonObject): string | undefined {
   const { text, blocks } = message
   if (text !== undefined && typeof text !== 'string') return 'invalid_payload'
   if (blocks === undefined) return (text ?? '').trim() === '' ? 'no_text' : undefined
@@ -23,12 +23,12 @@ export function refusalOf(message: Anything): string | undefined {
   const ids = blocks.flatMap((block) => (isMap(block) && block.block_id !== undefined ? [block.block_id] : []))
   if (new Set(ids).size < ids.length || !blocks.every(isBlock)) return 'invalid_blocks'
   const total = textsOf(blocks).reduce((sum, { length }) => sum + length, 0)
-  return total > MAX_IN_ALL ? 'msg_blocks_too_long' : undefined
+  return total > MAX_TOTAL_TEXT ? 'msg_blocks_too_long' : undefined
 }
 
 /** Returns all text in the blocks, which must already have been validated. */
 export function textsOf(blocks: readonly unknown[]): string[] {
-  return (blocks as Anything[]).flatMap(({ text, fields, elements }) => {
+  return (blocks as JsonObject[]).flatMap(({ text, fields, elements }) => {
     const objects = [text, ...((fields as unknown[]) ?? []), ...((elements as unknown[]) ?? [])].filter(isMap)
     return objects.map((object) => object.text as string)
   })
@@ -63,6 +63,6 @@ function isList(value: unknown, most: number, fits: (item: unknown) => boolean):
   return Array.isArray(value) && value.length > 0 && value.length <= most && value.every(fits)
 }
 
-function isMap(value: unknown): value is Anything {
+function isMap(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

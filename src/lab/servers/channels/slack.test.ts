@@ -1,13 +1,13 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { ChannelServer } from './channel-server.ts'
-import { SlackManners } from './slack.ts'
+import { SlackEmulator } from './slack.ts'
 
-let manners: SlackManners
+let manners: SlackEmulator
 let server: ChannelServer
 let now = 0
 beforeEach(async () => {
   now = 0
-  manners = new SlackManners({ bucket: { calls: 3, windowMs: 4000, now: () => now } })
+  manners = new SlackEmulator({ bucket: { calls: 3, windowMs: 4000, now: () => now } })
   server = await ChannelServer.open(manners)
 })
 afterEach(() => server.stop())

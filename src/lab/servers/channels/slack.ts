@@ -1,6 +1,6 @@
 import { Bucket, type BucketOptions } from './bucket.ts'
-import type { ChannelManners, ChannelReply, ChannelRequest } from './channel-server.ts'
-import { refusalOf, textsOf } from './slack-form.ts'
+import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
+import { slackErrorOf, textsOf } from './slack-form.ts'
 
 /** A message as a reader sees it. */
 export type SlackMessage = {
@@ -33,7 +33,7 @@ const MAX_SHOWN = 40_000
  * See https://docs.slack.dev/messaging/sending-messages-using-incoming-webhooks and
  * https://docs.slack.dev/reference/block-kit/blocks.
  */
-export class SlackManners implements ChannelManners {
+export class SlackEmulator implements ChannelEmulator {
   readonly name = 'slack'
   readonly messages: SlackMessage[] = []
   readonly #service: string
@@ -55,26 +55,26 @@ export class SlackManners implements ChannelManners {
   }
 
   rateLimited(): ChannelReply {
-    return tooMany(this.#retryAfter)
+    return rateLimitReply(this.#retryAfter)
   }
 
   reply(request: ChannelRequest): ChannelReply {
-    if (request.path !== this.path) return word(404, 'no_service')
+    if (request.path !== this.path) return textReply(404, 'no_service')
     const { taken, resetAfterMs } = this.#bucket.take()
-    if (!taken) return tooMany(Math.ceil(resetAfterMs / 1000))
-    if (this.#gone !== undefined) return word(GONE_STATUS[this.#gone], this.#gone)
-    const message = messageIn(request)
-    if (message === undefined) return word(400, 'invalid_payload')
-    const refusal = refusalOf(message)
-    if (refusal !== undefined) return word(400, refusal)
-    this.messages.push(shownAs(message))
-    return word(200, 'ok')
+    if (!taken) return rateLimitReply(Math.ceil(resetAfterMs / 1000))
+    if (this.#gone !== undefined) return textReply(GONE_STATUS[this.#gone], this.#gone)
+    const message = parseMessage(request)
+    if (message === undefined) return textReply(400, 'invalid_payload')
+    const refusal = slackErrorOf(message)
+    if (refusal !== undefined) return textReply(400, refusal)
+    this.messages.push(renderMessage(message))
+    return textReply(200, 'ok')
   }
 }
 
 type Message = { readonly text?: string; readonly blocks?: readonly unknown[]; readonly thread_ts?: string }
 
-function messageIn({ method, headers, text }: ChannelRequest): Record<string, unknown> | undefined {
+function parseMessage({ method, headers, text }: ChannelRequest): Record<string, unknown> | undefined {
   const type = headers['content-type'] ?? ''
   const isForm = /^application\/x-www-form-urlencoded\b/.test(type)
   if (method !== 'POST' || (!isForm && !/^application\/json\b/.test(type))) return undefined
@@ -87,7 +87,7 @@ function messageIn({ method, headers, text }: ChannelRequest): Record<string, un
 }
 
 /** Renders a message. Text between `<` and `>` is treated as a link or a mention, even if there is no other markup. */
-function shownAs({ text = '', blocks, thread_ts: thread }: Message): SlackMessage {
+function renderMessage({ text = '', blocks, thread_ts: thread }: Message): SlackMessage {
   const texts = blocks === undefined ? [text.slice(0, MAX_SHOWN)] : textsOf(blocks)
   const sequences = [text, ...texts].flatMap((written) =>
     [...written.matchAll(/<([^<>]+)>/g)].map(([, inner]) => inner ?? ''),
@@ -106,10 +106,13 @@ function unescaped(text: string): string {
   return text.replaceAll('&lt;', '<').replaceAll('&gt;', '>').replaceAll('&amp;', '&')
 }
 
-function tooMany(seconds: number): ChannelReply {
-  return { ...word(429, 'rate_limited'), headers: { 'content-type': 'text/plain', 'retry-after': String(seconds) } }
+function rateLimitReply(seconds: number): ChannelReply {
+  return {
+    ...textReply(429, 'rate_limited'),
+    headers: { 'content-type': 'text/plain', 'retry-after': String(seconds) },
+  }
 }
 
-function word(status: number, body: string): ChannelReply {
+function textReply(status: number, body: string): ChannelReply {
   return { status, headers: { 'content-type': 'text/html' }, body }
 }

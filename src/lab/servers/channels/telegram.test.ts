@@ -1,14 +1,14 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { ChannelServer } from './channel-server.ts'
-import { TelegramManners } from './telegram.ts'
+import { TelegramEmulator } from './telegram.ts'
 import { parseHtml } from './telegram-html.ts'
 
-let manners: TelegramManners
+let manners: TelegramEmulator
 let server: ChannelServer
 let now = 0
 beforeEach(async () => {
   now = 0
-  manners = new TelegramManners({
+  manners = new TelegramEmulator({
     chats: { '-1': { topics: [7] }, '-2': { kicked: true }, '-3': { movedTo: -1 } },
     bucket: { calls: 3, windowMs: 4000, now: () => now },
   })

@@ -1,6 +1,6 @@
 import { Bucket, type BucketOptions } from './bucket.ts'
-import type { ChannelManners, ChannelReply, ChannelRequest } from './channel-server.ts'
-import { type Parsed, parseHtml } from './telegram-html.ts'
+import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
+import { type ParsedMarkup, parseHtml } from './telegram-html.ts'
 
 /** A message in a chat, with all edits applied. */
 export type TelegramMessage = {
@@ -42,7 +42,7 @@ const MAX_TEXT = 4096
  * Emulates the parts of the Telegram Bot API that a bot needs to send, edit and delete its own messages. The error
  * descriptions match those of the real service. See https://core.telegram.org/bots/api.
  */
-export class TelegramManners implements ChannelManners {
+export class TelegramEmulator implements ChannelEmulator {
   readonly name = 'telegram'
   readonly token: string
   readonly #chats: Readonly<Record<string, TelegramChat>>
@@ -50,7 +50,7 @@ export class TelegramManners implements ChannelManners {
   readonly #buckets = new Map<string, Bucket>()
   readonly #retryAfter: number
   readonly #messages = new Map<number, TelegramMessage>()
-  readonly #fixed = new Map<number, string>()
+  readonly #editBlocks = new Map<number, string>()
   #lastId = 100
 
   constructor(options: TelegramOptions = {}) {
@@ -66,28 +66,28 @@ export class TelegramManners implements ChannelManners {
   }
 
   /** Deletes a message, as an administrator would. */
-  takeAway(id: number): void {
+  deleteMessage(id: number): void {
     this.#messages.delete(id)
   }
 
   /** Makes edits of a message fail with the given error description. */
-  fix(id: number, description: string): void {
-    this.#fixed.set(id, description)
+  blockEdits(id: number, description: string): void {
+    this.#editBlocks.set(id, description)
   }
 
   rateLimited(): ChannelReply {
-    return tooMany(this.#retryAfter)
+    return rateLimitReply(this.#retryAfter)
   }
 
   reply(request: ChannelRequest): ChannelReply {
     const [, token, method] = /^\/bot(\d+:[\w-]+)\/(\w+)$/.exec(request.path) ?? []
-    if (token === undefined) return problem(404, 'Not Found')
-    if (token !== this.token) return problem(401, 'Unauthorized')
+    if (token === undefined) return errorReply(404, 'Not Found')
+    if (token !== this.token) return errorReply(401, 'Unauthorized')
     const parameters = parametersOf(request)
-    if (parameters === undefined) return problem(400, 'Bad Request: strings must be encoded in UTF-8')
+    if (parameters === undefined) return errorReply(400, 'Bad Request: strings must be encoded in UTF-8')
     switch (method?.toLowerCase()) {
       case 'getme':
-        return done({ id: 123_456, is_bot: true, first_name: 'lab' })
+        return successReply({ id: 123_456, is_bot: true, first_name: 'lab' })
       case 'sendmessage':
         return this.#inChat(parameters, (chat) => this.#send(chat, parameters))
       case 'editmessagetext':
@@ -95,70 +95,70 @@ export class TelegramManners implements ChannelManners {
       case 'deletemessage':
         return this.#inChat(parameters, (chat) => this.#delete(chat, parameters))
       default:
-        return problem(404, 'Not Found')
+        return errorReply(404, 'Not Found')
     }
   }
 
   #inChat({ chat_id: id }: Parameters, act: (chat: string) => ChannelReply): ChannelReply {
-    if (id === undefined || id === '') return problem(400, 'Bad Request: chat_id is empty')
+    if (id === undefined || id === '') return errorReply(400, 'Bad Request: chat_id is empty')
     const name = String(id)
     const chat = Object.hasOwn(this.#chats, name) ? this.#chats[name] : undefined
-    if (chat === undefined) return problem(400, 'Bad Request: chat not found')
-    if (chat.kicked === true) return problem(403, 'Forbidden: bot was kicked from the supergroup chat')
+    if (chat === undefined) return errorReply(400, 'Bad Request: chat not found')
+    if (chat.kicked === true) return errorReply(403, 'Forbidden: bot was kicked from the supergroup chat')
     if (chat.movedTo !== undefined) {
       const description = 'Bad Request: group chat was upgraded to a supergroup chat'
-      return problem(400, description, { migrate_to_chat_id: chat.movedTo })
+      return errorReply(400, description, { migrate_to_chat_id: chat.movedTo })
     }
     const bucket = this.#buckets.get(name) ?? new Bucket(this.#bucketOptions)
     this.#buckets.set(name, bucket)
     const { taken, resetAfterMs } = bucket.take()
-    return taken ? act(name) : tooMany(Math.ceil(resetAfterMs / 1000))
+    return taken ? act(name) : rateLimitReply(Math.ceil(resetAfterMs / 1000))
   }
 
   #send(chat: string, parameters: Parameters): ChannelReply {
     const thread = parameters.message_thread_id
     if (thread !== undefined && !this.#chats[chat]?.topics?.includes(Number(thread))) {
-      return problem(400, 'Bad Request: message thread not found')
+      return errorReply(400, 'Bad Request: message thread not found')
     }
     const parsed = textOf(parameters)
-    if (!parsed.ok) return problem(400, parsed.description)
+    if (!parsed.ok) return errorReply(400, parsed.description)
     this.#lastId += 1
     const message: TelegramMessage = {
       id: this.#lastId,
       chat,
       ...(thread === undefined ? {} : { thread: Number(thread) }),
-      ...seen(parsed),
+      ...renderedFields(parsed),
       silent: parameters.disable_notification === true || parameters.disable_notification === 'true',
       edits: 0,
     }
     this.#messages.set(message.id, message)
-    return done({ message_id: message.id, chat: { id: Number(chat) || chat }, date: 0, text: message.text })
+    return successReply({ message_id: message.id, chat: { id: Number(chat) || chat }, date: 0, text: message.text })
   }
 
   #edit(chat: string, parameters: Parameters): ChannelReply {
     const id = Number(parameters.message_id)
-    if (!Number.isInteger(id) || id <= 0) return problem(400, 'Bad Request: message identifier is not specified')
+    if (!Number.isInteger(id) || id <= 0) return errorReply(400, 'Bad Request: message identifier is not specified')
     const found = this.#messages.get(id)
-    if (found === undefined || found.chat !== chat) return problem(400, 'Bad Request: message to edit not found')
-    const fixed = this.#fixed.get(id)
-    if (fixed !== undefined) return problem(400, `Bad Request: ${fixed}`)
+    if (found === undefined || found.chat !== chat) return errorReply(400, 'Bad Request: message to edit not found')
+    const fixed = this.#editBlocks.get(id)
+    if (fixed !== undefined) return errorReply(400, `Bad Request: ${fixed}`)
     const parsed = textOf(parameters)
-    if (!parsed.ok) return problem(400, parsed.description)
-    const edited = { ...found, ...seen(parsed), edits: found.edits + 1 }
+    if (!parsed.ok) return errorReply(400, parsed.description)
+    const edited = { ...found, ...renderedFields(parsed), edits: found.edits + 1 }
     if (JSON.stringify({ ...edited, edits: 0 }) === JSON.stringify({ ...found, edits: 0 })) {
       const same =
         'specified new message content and reply markup are exactly the same as a current content and reply markup of the message'
-      return problem(400, `Bad Request: message is not modified: ${same}`)
+      return errorReply(400, `Bad Request: message is not modified: ${same}`)
     }
     this.#messages.set(id, edited)
-    return done({ message_id: id, chat: { id: Number(chat) || chat }, date: 0, text: edited.text })
+    return successReply({ message_id: id, chat: { id: Number(chat) || chat }, date: 0, text: edited.text })
   }
 
   #delete(chat: string, parameters: Parameters): ChannelReply {
     const id = Number(parameters.message_id)
-    if (this.#messages.get(id)?.chat !== chat) return problem(400, 'Bad Request: message to delete not found')
+    if (this.#messages.get(id)?.chat !== chat) return errorReply(400, 'Bad Request: message to delete not found')
     this.#messages.delete(id)
-    return done(true)
+    return successReply(true)
   }
 }
 
@@ -175,35 +175,36 @@ function parametersOf({ headers, query, text }: ChannelRequest): Parameters | un
   }
 }
 
-function textOf({ text = '', parse_mode: mode }: Parameters): Parsed {
+function textOf({ text = '', parse_mode: mode }: Parameters): ParsedMarkup {
   const modes = [undefined, '', 'html']
   const wanted = typeof mode === 'string' ? mode.toLowerCase() : mode
-  if (!modes.includes(wanted as string | undefined)) return bad('unsupported parse_mode')
-  if (typeof text !== 'string') return bad('message text must be a string')
-  const parsed: Parsed = wanted === 'html' ? parseHtml(text) : { ok: true, text: text.trim(), links: [], bold: [] }
+  if (!modes.includes(wanted as string | undefined)) return badRequest('unsupported parse_mode')
+  if (typeof text !== 'string') return badRequest('message text must be a string')
+  const parsed: ParsedMarkup =
+    wanted === 'html' ? parseHtml(text) : { ok: true, text: text.trim(), links: [], bold: [] }
   if (!parsed.ok) return parsed
-  if (parsed.text === '') return bad('message text is empty')
-  return parsed.text.length > MAX_TEXT ? bad('message is too long') : parsed
+  if (parsed.text === '') return badRequest('message text is empty')
+  return parsed.text.length > MAX_TEXT ? badRequest('message is too long') : parsed
 }
 
-function bad(words: string): Parsed {
+function badRequest(words: string): ParsedMarkup {
   return { ok: false, description: `Bad Request: ${words}` }
 }
 
-function seen({ text, bold, links }: Extract<Parsed, { ok: true }>) {
+function renderedFields({ text, bold, links }: Extract<ParsedMarkup, { ok: true }>) {
   return { text, bold, links, called: text.match(/(?<![\w@])@[A-Za-z]\w{3,31}/g) ?? [] }
 }
 
-function tooMany(seconds: number): ChannelReply {
-  const reply = problem(429, `Too Many Requests: retry after ${seconds}`, { retry_after: seconds })
+function rateLimitReply(seconds: number): ChannelReply {
+  const reply = errorReply(429, `Too Many Requests: retry after ${seconds}`, { retry_after: seconds })
   return { ...reply, headers: { ...reply.headers, 'retry-after': String(seconds) } }
 }
 
-function done(result: unknown): ChannelReply {
+function successReply(result: unknown): ChannelReply {
   return json(200, { ok: true, result })
 }
 
-function problem(status: number, description: string, parameters?: Parameters): ChannelReply {
+function errorReply(status: number, description: string, parameters?: Parameters): ChannelReply {
   return json(status, {
     ok: false,
     error_code: status,

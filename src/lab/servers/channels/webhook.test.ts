@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
 import type { ChannelRequest } from './channel-server.ts'
-import { WebhookManners } from './webhook.ts'
+import { WebhookEmulator } from './webhook.ts'
 
 const FORM = Object.fromEntries(
   ['key', 'thread', 'kind', 'status', 'severity', 'sender', 'createdAt', 'title', 'text'].map((name) => [name, 'x']),
@@ -21,7 +21,7 @@ function request(own: Partial<ChannelRequest> = {}, headers: ChannelRequest['hea
 
 describe('the webhook receiver', () => {
   it('the webhook receiver stores a delivery once and recognises duplicates', () => {
-    const receiver = new WebhookManners()
+    const receiver = new WebhookEmulator()
     expect(receiver.reply(request()).status).toBe(202)
     expect(receiver.reply(request()).status).toBe(202)
     expect([...receiver.deliveries.values()]).toMatchObject([{ key: 'x', times: 2 }])
@@ -38,13 +38,13 @@ describe('the webhook receiver', () => {
     [400, request({ text: JSON.stringify({ version: '1', alerts: [] }) }, { authorization: 'Bearer t' })],
     [400, request({}, { authorization: 'Bearer t', 'x-watchdog-delivery': 'y' })],
   ])('the webhook receiver rejects an invalid request with %i', (status, given) => {
-    const receiver = new WebhookManners({ token: 't', maxBodyBytes: 4000 })
+    const receiver = new WebhookEmulator({ token: 't', maxBodyBytes: 4000 })
     expect(receiver.reply(given).status).toBe(status)
     expect(receiver.deliveries.size).toBe(0)
   })
 
   it('the webhook receiver accepts only a recent signature of the exact body', () => {
-    const receiver = new WebhookManners({ signingSecret: 'k', now: () => 1_000_000 })
+    const receiver = new WebhookEmulator({ signingSecret: 'k', now: () => 1_000_000 })
     const signed = (seconds: number, text = body, secret = 'k') =>
       `t=${seconds},v1=${createHmac('sha256', secret).update(`${seconds}.${text}`).digest('hex')}`
     const status = (header: string) => receiver.reply(request({}, { 'x-watchdog-signature': header })).status

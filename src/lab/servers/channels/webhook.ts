@@ -1,5 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import type { ChannelManners, ChannelReply, ChannelRequest } from './channel-server.ts'
+import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
 
 export type WebhookDelivery = {
   readonly key: string
@@ -26,7 +26,7 @@ const FIELDS = ['key', 'thread', 'kind', 'status', 'severity', 'sender', 'create
  * A typical receiver for the generic webhook. It verifies the token, the signature and the payload format, and
  * deduplicates deliveries.
  */
-export class WebhookManners implements ChannelManners {
+export class WebhookEmulator implements ChannelEmulator {
   readonly name = 'webhook'
   readonly deliveries = new Map<string, WebhookDelivery>()
   readonly #options: WebhookOptions
@@ -38,31 +38,31 @@ export class WebhookManners implements ChannelManners {
   reply(request: ChannelRequest): ChannelReply {
     const { path = '/hook', token, maxBodyBytes = 1024 * 1024 } = this.#options
     const { method, headers, text } = request
-    if (request.path !== path) return says(404, `Cannot ${method} ${request.path}`)
-    if (method !== 'POST') return says(405, 'only POST')
-    if (headers['content-type'] !== 'application/json') return says(415, 'only JSON')
+    if (request.path !== path) return textReply(404, `Cannot ${method} ${request.path}`)
+    if (method !== 'POST') return textReply(405, 'only POST')
+    if (headers['content-type'] !== 'application/json') return textReply(415, 'only JSON')
     if (token !== undefined && headers.authorization !== `Bearer ${token}`) {
-      return says(401, `wrong token: ${headers.authorization}`)
+      return textReply(401, `wrong token: ${headers.authorization}`)
     }
-    if (Buffer.byteLength(text) > maxBodyBytes) return says(413, 'too large')
-    const unsigned = this.#faultOfSignature(headers['x-watchdog-signature'], text)
-    if (unsigned !== undefined) return says(401, unsigned)
-    const payload = payloadIn(text)
-    if (payload === undefined) return says(400, 'not the form of version 1')
+    if (Buffer.byteLength(text) > maxBodyBytes) return textReply(413, 'too large')
+    const unsigned = this.#signatureError(headers['x-watchdog-signature'], text)
+    if (unsigned !== undefined) return textReply(401, unsigned)
+    const payload = parsePayload(text)
+    if (payload === undefined) return textReply(400, 'not the form of version 1')
     const { key } = payload
     if (typeof key !== 'string' || key !== headers['x-watchdog-delivery'])
-      return says(400, 'the delivery is not its key')
+      return textReply(400, 'the delivery is not its key')
     const known = this.deliveries.get(key)
     if (known === undefined) this.deliveries.set(key, { key, payload, headers, times: 1 })
     else known.times += 1
-    return says(202, 'taken')
+    return textReply(202, 'taken')
   }
 
   rateLimited(): ChannelReply {
     return { status: 429, headers: { 'retry-after': '3' }, body: 'slow down' }
   }
 
-  #faultOfSignature(header: string | undefined, body: string): string | undefined {
+  #signatureError(header: string | undefined, body: string): string | undefined {
     const { signingSecret, toleranceSeconds = 300, now = Date.now } = this.#options
     if (signingSecret === undefined) return undefined
     const [, seconds, hex] = /^t=(\d+),v1=([0-9a-f]{64})$/.exec(header ?? '') ?? []
@@ -73,7 +73,7 @@ export class WebhookManners implements ChannelManners {
   }
 }
 
-function payloadIn(text: string): Readonly<Record<string, unknown>> | undefined {
+function parsePayload(text: string): Readonly<Record<string, unknown>> | undefined {
   try {
     const value = JSON.parse(text)
     if (value?.version !== '1' || !Array.isArray(value.alerts)) return undefined
@@ -83,6 +83,6 @@ function payloadIn(text: string): Readonly<Record<string, unknown>> | undefined 
   }
 }
 
-function says(status: number, body: string): ChannelReply {
+function textReply(status: number, body: string): ChannelReply {
   return { status, headers: { 'content-type': 'text/plain' }, body }
 }

@@ -1,11 +1,11 @@
-import type { ChannelManners, ChannelReply, ChannelRequest } from '../channels/channel-server.ts'
+import type { ChannelEmulator, ChannelReply, ChannelRequest } from '../channels/channel-server.ts'
 
 export type LabCheckIn = { readonly ok: boolean; readonly message: string }
 
 const MAX_MESSAGE = 256
 
 /** Emulates Dead Man's Snitch. Clients check in at `/<token>?m=&s=`; a missing, empty or zero `s` means success. */
-export class DeadMansSnitchManners implements ChannelManners {
+export class DeadMansSnitchEmulator implements ChannelEmulator {
   readonly name = 'dead-mans-snitch'
   readonly snitches = new Map<string, LabCheckIn[]>()
 

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import type { ChannelManners, ChannelReply, ChannelRequest } from '../channels/channel-server.ts'
+import type { ChannelEmulator, ChannelReply, ChannelRequest } from '../channels/channel-server.ts'
 
 export type LabCheck = {
   readonly uuid: string
@@ -38,7 +38,7 @@ const MINUTE_MS = 60_000
  * ping created the check, 400 for a malformed URL, 404 for an unknown check and 409 for an ambiguous slug. It records
  * at most five pings per minute for each check.
  */
-export class HealthchecksManners implements ChannelManners {
+export class HealthchecksEmulator implements ChannelEmulator {
   readonly name = 'healthchecks'
   readonly checks: LabCheck[] = []
   readonly #options: HealthchecksOptions
@@ -54,14 +54,14 @@ export class HealthchecksManners implements ChannelManners {
   }
 
   reply(request: ChannelRequest): ChannelReply {
-    const place = placeOf(request.path)
+    const place = parsePingPath(request.path)
     const rid = request.query.get('rid') ?? undefined
     if (place === undefined) return plain(400, 'invalid url format')
     if (rid !== undefined && !UUID.test(rid)) return plain(400, 'invalid uuid format')
     const found = this.#find(place)
     if (found.length > 1) return plain(409, 'ambiguous slug')
     let [check] = found
-    const made = check === undefined && this.#mayMake(place, request)
+    const made = check === undefined && this.#mayCreate(place, request)
     if (made) check = this.add(randomUUID(), place.slug ?? '')
     if (check === undefined) return this.#refuse(404, 'not found')
     const atMs = this.#options.nowMs()
@@ -69,7 +69,7 @@ export class HealthchecksManners implements ChannelManners {
       return this.rateLimited()
     }
     const body = Buffer.from(request.text).subarray(0, this.#options.bodyLimit).toString('utf8')
-    this.#count(check, { action: place.action, body: request.method === 'POST' ? body : '', rid, atMs })
+    this.#recordPing(check, { action: place.action, body: request.method === 'POST' ? body : '', rid, atMs })
     return { ...plain(made ? 201 : 200, made ? 'Created' : 'OK'), headers: this.#headers() }
   }
 
@@ -87,12 +87,12 @@ export class HealthchecksManners implements ChannelManners {
     return bodyLimit === undefined ? headers : { ...headers, 'ping-body-limit': String(bodyLimit) }
   }
 
-  #find({ uuid, pingKey, slug }: Place): LabCheck[] {
+  #find({ uuid, pingKey, slug }: PingTarget): LabCheck[] {
     if (uuid !== undefined) return this.checks.filter((check) => check.uuid === uuid)
     return pingKey === this.#options.pingKey ? this.checks.filter((check) => check.slug === slug) : []
   }
 
-  #mayMake({ uuid, pingKey }: Place, { query }: ChannelRequest): boolean {
+  #mayCreate({ uuid, pingKey }: PingTarget, { query }: ChannelRequest): boolean {
     return uuid === undefined && pingKey === this.#options.pingKey && query.get('create') === '1'
   }
 
@@ -100,7 +100,7 @@ export class HealthchecksManners implements ChannelManners {
    * Records a ping. A success with a different run ID than the start leaves the run open, so the real service would
    * mark the check as down after its grace time.
    */
-  #count(check: LabCheck, ping: LabPing): void {
+  #recordPing(check: LabCheck, ping: LabPing): void {
     check.pings.push(ping)
     const { action, rid } = ping
     if (action === 'start') check.startedRun = rid ?? ''
@@ -111,7 +111,7 @@ export class HealthchecksManners implements ChannelManners {
   }
 }
 
-type Place = {
+type PingTarget = {
   readonly uuid?: string
   readonly pingKey?: string
   readonly slug?: string
@@ -122,7 +122,7 @@ type Place = {
  * Parses `/<uuid>` or `/<ping key>/<slug>`. The path may start with `/ping`, and may end with `/start`, `/fail`, `/log`
  * or an exit status.
  */
-function placeOf(path: string): Place | undefined {
+function parsePingPath(path: string): PingTarget | undefined {
   const parts = path
     .replace(/^\/ping(?=\/)/, '')
     .split('/')

@@ -1,4 +1,4 @@
-import type { ChannelManners, ChannelReply, ChannelRequest } from '../channels/channel-server.ts'
+import type { ChannelEmulator, ChannelReply, ChannelRequest } from '../channels/channel-server.ts'
 
 export type LabPush = { readonly up: boolean; readonly msg: string; readonly ping: number | undefined }
 
@@ -16,7 +16,7 @@ export function wasDown(pushesMs: readonly number[], intervalMs: number, untilMs
 }
 
 /** Emulates the push monitors of Uptime Kuma 2 (`/api/push/<token>`). */
-export class UptimeKumaManners implements ChannelManners {
+export class UptimeKumaEmulator implements ChannelEmulator {
   readonly name = 'uptime-kuma'
   /** The monitors by token. A paused monitor responds as if it did not exist. */
   readonly monitors = new Map<string, { active: boolean; readonly pushes: LabPush[] }>()

@@ -1,16 +1,16 @@
 import type { Socket } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import type { Strip, World } from '../../world/index.ts'
-import { type Garbage, type Mishap, NO_FAULTS, type StripFaults } from './faults.ts'
+import { type Garbage, NO_FAULTS, type RequestFault, type StripFaults } from './faults.ts'
 import type { Model } from './models.ts'
-import { type Bench, parseObject, type RequestKind } from './reply.ts'
+import { parseObject, type RequestContext, type RequestKind } from './reply.ts'
 import { BoundedRecord, type Query, type Violation, type ViolationCode } from './violations.ts'
 
 /**
  * The device's access to the lab. `catchUp` runs the events that are due, and `changed` updates the sockets to match
  * the simulated world.
  */
-export type Site = {
+export type DeviceEnvironment = {
   readonly world: World
   readonly realMs: () => number
   readonly randomBytes: (count: number) => Buffer
@@ -19,14 +19,14 @@ export type Site = {
 }
 
 /** The device's response. With `cut`, the connection is reset; with `silence`, it stays open and nothing is sent. */
-export type Answer =
+export type DeviceResponse =
   | { readonly how: 'answer'; readonly text: string; readonly twice: boolean }
   | { readonly how: 'garbage'; readonly garbage: Garbage; readonly text: string }
   | { readonly how: 'cut' }
   | { readonly how: 'silence' }
 
 const RECORD_LIMIT = 500
-const MISHAP_LIMIT = 100
+const MAX_SCHEDULED_FAULTS = 100
 
 /**
  * Holds the state that all transports share: the faults, the request log and the dialect. It serves one query at a
@@ -34,7 +34,7 @@ const MISHAP_LIMIT = 100
  */
 export class Device {
   readonly strip: Strip
-  readonly site: Site
+  readonly site: DeviceEnvironment
   readonly model: Model
   faults: StripFaults = { ...NO_FAULTS }
   readonly violations = new BoundedRecord<Violation>(RECORD_LIMIT)
@@ -43,25 +43,25 @@ export class Device {
   readonly contacts = new BoundedRecord<number>(RECORD_LIMIT)
   /** The number of delayed commands that never arrived because the client had reset its connection. */
   takenBack = 0
-  #mishaps: { left: number; readonly mishap: Mishap }[] = []
+  #scheduledFaults: { left: number; readonly mishap: RequestFault }[] = []
   #busy = false
 
-  constructor(strip: Strip, site: Site, model: Model) {
+  constructor(strip: Strip, site: DeviceEnvironment, model: Model) {
     this.model = model
     this.strip = strip
     this.site = site
   }
 
-  plan(mishap: Mishap): void {
-    if (this.#mishaps.length >= MISHAP_LIMIT) throw new RangeError('too many faults are scheduled')
-    this.#mishaps.push({ left: mishap.count, mishap })
+  plan(mishap: RequestFault): void {
+    if (this.#scheduledFaults.length >= MAX_SCHEDULED_FAULTS) throw new RangeError('too many faults are scheduled')
+    this.#scheduledFaults.push({ left: mishap.count, mishap })
   }
 
   clearMishaps(): void {
-    this.#mishaps = []
+    this.#scheduledFaults = []
   }
 
-  violate(code: ViolationCode, detail: string): void {
+  recordViolation(code: ViolationCode, detail: string): void {
     this.violations.add({ atMs: this.site.world.nowMs, strip: this.strip.name, code, detail })
   }
 
@@ -71,7 +71,7 @@ export class Device {
   enter(): (() => void) | undefined {
     this.contacts.add(this.site.realMs())
     if (this.#busy) {
-      this.violate('concurrent-query', 'a request came while another was in progress')
+      this.recordViolation('concurrent-query', 'a request came while another was in progress')
       return undefined
     }
     this.#busy = true
@@ -84,16 +84,16 @@ export class Device {
   }
 
   /** Executes a decrypted request and applies any scheduled fault. `client` is the connection on which it arrived. */
-  async query(text: string, transport: string, client: Socket): Promise<Answer> {
+  async query(text: string, transport: string, client: Socket): Promise<DeviceResponse> {
     const request = parseObject(text)
     if (request === undefined) {
-      this.violate('malformed-request', 'a request that is not a JSON object')
+      this.recordViolation('malformed-request', 'a request that is not a JSON object')
       return { how: 'answer', text: '{"err_code":-2,"err_msg":"invalid json"}', twice: false }
     }
     const { dialect } = this.model
     const { kind, ...summary } = dialect.summarize(this.strip, request)
-    const mishap = this.#take(kind)
-    if (mishap?.kind === 'held-command' && (await isTakenBack(client, mishap.delayMs))) {
+    const mishap = this.#nextFault(kind)
+    if (mishap?.kind === 'held-command' && (await isCancelledByReset(client, mishap.delayMs))) {
       this.takenBack += 1
       return { how: 'silence' }
     }
@@ -102,7 +102,7 @@ export class Device {
     this.queries.add({ atMs: this.site.world.nowMs, realMs: this.site.realMs(), transport, ...summary })
     if (mishap?.kind === 'lose-command') return { how: mishap.how ?? 'cut' }
     if (mishap?.kind === 'error-answer') return answerWith(dialect.error(request, mishap.errCode, mishap.errMsg))
-    const reply = JSON.stringify(dialect.answer(this.#bench(mishap), request))
+    const reply = JSON.stringify(dialect.answer(this.#requestContext(mishap), request))
     this.site.changed()
     switch (mishap?.kind) {
       case 'lose-answer':
@@ -116,7 +116,7 @@ export class Device {
     }
   }
 
-  #bench(mishap: Mishap | undefined): Bench {
+  #requestContext(mishap: RequestFault | undefined): RequestContext {
     const { world } = this.site
     const delivery =
       mishap?.kind === 'late-command'
@@ -124,22 +124,24 @@ export class Device {
         : mishap?.kind === 'repeat-command'
           ? { landsAgainAtMs: world.nowMs + mishap.delayMs }
           : { applies: mishap?.kind !== 'ack-without-applying' }
-    const violate = (code: ViolationCode, detail: string) => this.violate(code, detail)
+    const violate = (code: ViolationCode, detail: string) => this.recordViolation(code, detail)
     return { world, strip: this.strip, faults: this.faults, delivery, violate }
   }
 
-  #take(kind: RequestKind): Mishap | undefined {
-    const index = this.#mishaps.findIndex(({ mishap }) => mishap.of === 'any' || (mishap.of ?? 'switching') === kind)
-    const found = this.#mishaps[index]
+  #nextFault(kind: RequestKind): RequestFault | undefined {
+    const index = this.#scheduledFaults.findIndex(
+      ({ mishap }) => mishap.of === 'any' || (mishap.of ?? 'switching') === kind,
+    )
+    const found = this.#scheduledFaults[index]
     if (found === undefined) return undefined
     found.left -= 1
-    if (found.left <= 0) this.#mishaps.splice(index, 1)
+    if (found.left <= 0) this.#scheduledFaults.splice(index, 1)
     return found.mishap
   }
 }
 
 /** Reports whether the client resets its connection within `ms`, which stops its kernel from retransmitting. */
-async function isTakenBack(client: Socket, ms: number): Promise<boolean> {
+async function isCancelledByReset(client: Socket, ms: number): Promise<boolean> {
   let reset = false
   const onError = (error: NodeJS.ErrnoException) => {
     reset ||= error.code === 'ECONNRESET'
@@ -150,6 +152,6 @@ async function isTakenBack(client: Socket, ms: number): Promise<boolean> {
   return reset
 }
 
-function answerWith(value: unknown): Answer {
+function answerWith(value: unknown): DeviceResponse {
   return { how: 'answer', text: JSON.stringify(value), twice: false }
 }

@@ -1,5 +1,5 @@
 import { createSocket, type Socket } from 'node:dgram'
-import { LabFault } from '../lab-fault.ts'
+import { LabError } from '../lab-fault.ts'
 import type { Device } from './device.ts'
 import { MAC } from './reply.ts'
 import { xorSeal, xorUnseal } from './transports/xor-cipher.ts'
@@ -89,7 +89,7 @@ function open(address: string, port: number, answer: (message: Buffer) => Buffer
   return new Promise((resolve, reject) => {
     socket.once('error', (error: NodeJS.ErrnoException) => {
       const code = error.code === 'EADDRINUSE' ? 'address-in-use' : 'cannot-listen'
-      reject(new LabFault(code, `the lab cannot listen on UDP ${address}:${port} (${error.code ?? error.message})`))
+      reject(new LabError(code, `the lab cannot listen on UDP ${address}:${port} (${error.code ?? error.message})`))
     })
     socket.bind(port, address, () => {
       socket.removeAllListeners('error')

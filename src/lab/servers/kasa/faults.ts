@@ -71,7 +71,7 @@ export type Garbage = (typeof GARBAGE)[number]
  * A fault that affects the next `count` matching requests. `of` selects the requests: switching commands (the default),
  * commands that set or clear timers, read-only requests (`other`), or any request.
  */
-export type Mishap = { readonly count: number; readonly of?: 'switching' | 'timers' | 'other' | 'any' } & (
+export type RequestFault = { readonly count: number; readonly of?: 'switching' | 'timers' | 'other' | 'any' } & (
   | { readonly kind: 'lose-command' | 'lose-answer'; readonly how?: 'cut' | 'silence' }
   /** The command gets no response, and is applied after `delayMs` of lab time. */
   | { readonly kind: 'late-command'; readonly delayMs: number }

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from 'vitest'
-import type { Garbage, Mishap } from './faults.ts'
-import { cleanUp, codes, failure, isOn, OK, relay, SYSINFO, shaken, start, xorClientOf } from './test-bench.ts'
+import type { Garbage, RequestFault } from './faults.ts'
+import { cleanUp, codes, connectedClient, failure, isOn, OK, relay, SYSINFO, start, xorClientOf } from './test-bench.ts'
 
 afterEach(cleanUp)
 
@@ -8,7 +8,7 @@ afterEach(cleanUp)
 const timeoutFor = (outcome: string) => (outcome === 'TIMEOUT' ? 1_000 : undefined)
 
 describe('injected faults', () => {
-  test.each<[string, Mishap, string, boolean]>([
+  test.each<[string, RequestFault, string, boolean]>([
     ['a lost command', { kind: 'lose-command', count: 1 }, 'ECONNRESET', true],
     ['a lost answer', { kind: 'lose-answer', count: 1 }, 'ECONNRESET', false],
     ['a silent loss', { kind: 'lose-answer', count: 1, how: 'silence' }, 'TIMEOUT', false],
@@ -17,11 +17,11 @@ describe('injected faults', () => {
   ])('a strip simulates this fault: %s', async (_name, mishap, outcome, on) => {
     const lab = await start()
     lab.strip('strip').plan(mishap)
-    const client = await shaken(lab)
+    const client = await connectedClient(lab)
     await client.query(SYSINFO)
     expect(await failure(client.send(relay(0, 0), {}, timeoutFor(outcome)))).toBe(outcome)
     expect(isOn(lab, 0)).toBe(on)
-    const again = await shaken(lab)
+    const again = await connectedClient(lab)
     expect(await again.query(relay(1, 0))).toEqual(OK)
     expect(isOn(lab, 1)).toBe(false)
   })
@@ -31,12 +31,12 @@ describe('injected faults', () => {
     const lab = await start({ realMs: () => nowMs })
     lab.strip('strip').plan({ kind: 'late-command', count: 1, delayMs: 300_000 })
     lab.strip('strip').plan({ kind: 'repeat-command', count: 1, delayMs: 300_000 })
-    const client = await shaken(lab)
+    const client = await connectedClient(lab)
     expect(await failure(client.send(relay(0, 0)))).toBe('ECONNRESET')
     expect(isOn(lab, 0)).toBe(true)
     nowMs += 300_000
     expect(lab.state().hosts[0]!.hasPower).toBe(false)
-    const again = await shaken(lab)
+    const again = await connectedClient(lab)
     await again.query(relay(1, 0))
     await lab.act({ kind: 'person-switches', strip: 'strip', outlet: 1, on: true })
     expect(isOn(lab, 1)).toBe(true)
@@ -57,7 +57,7 @@ describe('injected faults', () => {
   ])('a strip can send a malformed response: %s', async (garbage, outcome) => {
     const lab = await start()
     lab.strip('strip').plan({ kind: 'garbage-answer', count: 1, garbage })
-    const client = await shaken(lab)
+    const client = await connectedClient(lab)
     const sent = client.send(relay(0, 0), {}, timeoutFor(outcome))
     const result = await failure(sent)
     if (garbage === 'not-http') expect(result).toMatch(/^HPE_/)
@@ -77,7 +77,7 @@ describe('injected faults', () => {
     expect(JSON.parse(await client.frame())).toEqual(first)
     await lab.strip('strip').setTransport('klap-v2')
     lab.strip('strip').plan({ kind: 'double-answer', count: 1, of: 'any' })
-    const klap = await shaken(lab)
+    const klap = await connectedClient(lab)
     expect((await klap.query(SYSINFO)).system.get_sysinfo.child_num).toBe(6)
     // The duplicate response is still buffered in the connection, where a client that reuses it would read it.
     await expect.poll(() => failure(klap.send(SYSINFO))).toMatch(/answered|HPE_|ECONNRESET|EPIPE/)
@@ -87,14 +87,14 @@ describe('injected faults', () => {
     const lab = await start()
     const strip = lab.strip('strip')
     strip.set({ fragmentAnswers: true, closesConnections: true })
-    const client = await shaken(lab)
+    const client = await connectedClient(lab)
     expect((await client.query(SYSINFO)).system.get_sysinfo.child_num).toBe(6)
     strip.set({ fragmentAnswers: false, closesConnections: false, slowMs: 250 })
     expect(await failure(client.send(relay(0, 0), {}, 60))).toBe('TIMEOUT')
     expect(isOn(lab, 0)).toBe(true)
     expect(await lab.until((state) => !state.hosts[0]!.hasPower, 3000)).toBe(true)
     strip.set({ slowMs: 0, ackWithoutApplying: true })
-    const again = await shaken(lab)
+    const again = await connectedClient(lab)
     expect(await again.query(relay(0, 1))).toEqual(OK)
     expect(isOn(lab, 0)).toBe(false)
     expect(codes(lab)).toEqual([])
@@ -102,8 +102,8 @@ describe('injected faults', () => {
 
   test('a strip resets a concurrent query and records a violation', async () => {
     const lab = await start()
-    const one = await shaken(lab)
-    const two = await shaken(lab)
+    const one = await connectedClient(lab)
+    const two = await connectedClient(lab)
     lab.strip('strip').set({ slowMs: 200 })
     const slow = one.query(SYSINFO)
     await expect.poll(() => failure(two.send(SYSINFO))).toBe('ECONNRESET')

@@ -1,13 +1,20 @@
-import { clearTimers, type Delivery, type Outlet, relay, type Strip, type World } from '../../world/index.ts'
+import {
+  clearTimers,
+  type Outlet,
+  type RelayDelivery,
+  type Strip,
+  sendRelayCommand,
+  type World,
+} from '../../world/index.ts'
 import type { StripFaults } from './faults.ts'
 import type { Query, ViolationCode } from './violations.ts'
 
 /** The state that a request can access. `delivery` determines whether and when a command reaches the relay. */
-export type Bench = {
+export type RequestContext = {
   readonly world: World
   readonly strip: Strip
   readonly faults: StripFaults
-  readonly delivery: Delivery
+  readonly delivery: RelayDelivery
   readonly violate: (code: ViolationCode, detail: string) => void
 }
 
@@ -15,14 +22,14 @@ export type Bench = {
  * The outlet that a request addresses. It is `none` if the request names no child, and `unknown` if there is no such
  * child.
  */
-export type Child = Outlet | 'none' | 'unknown'
+export type AddressedOutlet = Outlet | 'none' | 'unknown'
 export type Reply = Record<string, unknown>
 
 export type RequestKind = 'switching' | 'timers' | 'other'
 
 /** The JSON protocol of one family of devices. */
 export type Dialect = {
-  answer(bench: Bench, request: Reply): Reply
+  answer(bench: RequestContext, request: Reply): Reply
   error(request: Reply, code: number, words: string): Reply
   summarize(
     strip: Strip,
@@ -50,7 +57,7 @@ export function parseObject(text: string): Record<string, unknown> | undefined {
   }
 }
 
-export function switchOutlet({ world, faults, delivery }: Bench, outlet: Outlet, on: boolean): void {
-  relay(world, outlet, on, faults.ackWithoutApplying ? { applies: false } : delivery)
+export function switchOutlet({ world, faults, delivery }: RequestContext, outlet: Outlet, on: boolean): void {
+  sendRelayCommand(world, outlet, on, faults.ackWithoutApplying ? { applies: false } : delivery)
   if (faults.offCancelsTimer && !on) clearTimers(outlet)
 }

@@ -1,5 +1,5 @@
 import { armTimer, clearTimers, type Outlet, readOutlet, type Strip } from '../../world/index.ts'
-import { type Bench, type Dialect, isObject, MAC, type Reply, switchOutlet } from './reply.ts'
+import { type Dialect, isObject, MAC, type Reply, type RequestContext, switchOutlet } from './reply.ts'
 
 /* This file implements the Tapo dialect, based on the recordings in python-kasa at a29d061 (tests/fixtures/smart). */
 
@@ -40,7 +40,12 @@ export function smartDialect(hardware: Hardware): Dialect {
 }
 
 /** Handles one method call. If `outlet` is undefined, the call addresses the strip itself. */
-function answer(hardware: Hardware, bench: Bench, { method, params }: Reply, outlet: Outlet | undefined): Reply {
+function answer(
+  hardware: Hardware,
+  bench: RequestContext,
+  { method, params }: Reply,
+  outlet: Outlet | undefined,
+): Reply {
   if (typeof method !== 'string') return UNREADABLE
   const given = objectIn(params)
   if (method === 'get_device_info') return ok(describe(hardware, bench, outlet))
@@ -51,7 +56,7 @@ function answer(hardware: Hardware, bench: Bench, { method, params }: Reply, out
   return isObject(params) ? answerCountdown(bench, method, params, outlet) : BAD_PARAMETERS
 }
 
-function describe({ model, isStrip }: Hardware, { strip, faults }: Bench, outlet: Outlet | undefined): Reply {
+function describe({ model, isStrip }: Hardware, { strip, faults }: RequestContext, outlet: Outlet | undefined): Reply {
   const device = {
     device_id: strip.deviceId,
     type: 'SMART.TAPOPLUG',
@@ -74,14 +79,14 @@ function describe({ model, isStrip }: Hardware, { strip, faults }: Bench, outlet
   }
 }
 
-function setRelays(bench: Bench, on: unknown, outlet: Outlet | undefined): Reply {
+function setRelays(bench: RequestContext, on: unknown, outlet: Outlet | undefined): Reply {
   if (typeof on !== 'boolean') return BAD_PARAMETERS
   if (outlet === undefined) bench.violate('relay-without-context', `every outlet was switched ${on ? 'on' : 'off'}`)
   for (const each of outlet === undefined ? bench.strip.outlets : [outlet]) switchOutlet(bench, each, on)
   return ok()
 }
 
-function answerAsParent(hardware: Hardware, bench: Bench, method: string, given: Reply): Reply {
+function answerAsParent(hardware: Hardware, bench: RequestContext, method: string, given: Reply): Reply {
   if (method === 'control_child') {
     const child = findChild(bench.strip, given.device_id)
     return child === undefined
@@ -99,7 +104,7 @@ function answerAsParent(hardware: Hardware, bench: Bench, method: string, given:
   })
 }
 
-function answerMeter({ meter }: Hardware, { world, faults }: Bench, method: string, outlet: Outlet): Reply {
+function answerMeter({ meter }: Hardware, { world, faults }: RequestContext, method: string, outlet: Outlet): Reply {
   if (faults.meter === 'none') return UNKNOWN_METHOD
   const { watts, totalWattHours } = readOutlet(world, outlet)
   const milliwatts = Math.round(watts * 1000)
@@ -110,7 +115,7 @@ function answerMeter({ meter }: Hardware, { world, faults }: Bench, method: stri
   return method === meter ? ok({ power_mw: milliwatts, voltage_mv: 120_000 }) : UNKNOWN_METHOD
 }
 
-function answerCountdown({ world }: Bench, method: string, given: Reply, outlet: Outlet): Reply {
+function answerCountdown({ world }: RequestContext, method: string, given: Reply, outlet: Outlet): Reply {
   switch (method) {
     case 'get_countdown_rules': {
       const { timer } = readOutlet(world, outlet)

@@ -1,15 +1,15 @@
 import { type Strip, stripReachable } from '../../world/index.ts'
 import { Listener } from '../listener.ts'
-import { Device, type Site } from './device.ts'
+import { Device, type DeviceEnvironment } from './device.ts'
 import { type Discovery, openDiscovery } from './discovery.ts'
-import type { Mishap, StripFaults } from './faults.ts'
+import type { RequestFault, StripFaults } from './faults.ts'
 import { type KasaModel, MODELS } from './models.ts'
 import { AesServer } from './transports/aes-server.ts'
 import type { Credentials, KlapVersion } from './transports/klap-cipher.ts'
 import { handleKlap } from './transports/klap-server.ts'
 import { KlapSessions } from './transports/klap-sessions.ts'
 import { TpapServer } from './transports/tpap-server.ts'
-import { createWebServer, empty, type Handled, type WebRequest } from './transports/web-server.ts'
+import { createWebServer, empty, type TransportResult, type WebRequest } from './transports/web-server.ts'
 import { serveXor } from './transports/xor-server.ts'
 import type { Query, Violation } from './violations.ts'
 
@@ -44,17 +44,17 @@ export class StripServer {
   readonly #sessions: KlapSessions
   readonly #aes: AesServer
   readonly #tpap: TpapServer
-  readonly #home: Transport
+  readonly #defaultTransport: Transport
   #transport: Transport
   #credentials: Credentials
   #seenBoots: number
-  #isDeaf = false
+  #awaitsDiscovery = false
   #seenIdentity: string
   #klap!: Listener
   #legacy!: Listener
   #discovery!: Discovery
 
-  private constructor(strip: Strip, site: Site, options: StripOptions) {
+  private constructor(strip: Strip, site: DeviceEnvironment, options: StripOptions) {
     this.name = strip.name
     this.address = options.address
     this.#strip = strip
@@ -63,13 +63,13 @@ export class StripServer {
     this.#tpap = new TpapServer(this.#device)
     this.#sessions = new KlapSessions(site.realMs, site.randomBytes)
     this.#transport = options.transport
-    this.#home = options.transport === 'legacy-xor' ? 'klap-v2' : options.transport
+    this.#defaultTransport = options.transport === 'legacy-xor' ? 'klap-v2' : options.transport
     this.#credentials = options.credentials
     this.#seenBoots = strip.boots
     this.#seenIdentity = strip.deviceId
   }
 
-  static async open(strip: Strip, site: Site, options: StripOptions, tries = 3): Promise<StripServer> {
+  static async open(strip: Strip, site: DeviceEnvironment, options: StripOptions, tries = 3): Promise<StripServer> {
     const server = new StripServer(strip, site, options)
     try {
       await server.#listen(options.ports)
@@ -100,11 +100,11 @@ export class StripServer {
   }
 
   /** Schedules a fault for upcoming requests. Faults apply in the order in which they were scheduled. */
-  plan(mishap: Mishap): void {
+  plan(mishap: RequestFault): void {
     this.#device.plan(mishap)
   }
 
-  clearMishaps(): void {
+  clearScheduledFaults(): void {
     this.#device.clearMishaps()
   }
 
@@ -144,12 +144,12 @@ export class StripServer {
   }
 
   /** Returns the number of delayed commands that the client cancelled by resetting its connection. */
-  takenBack(): number {
+  cancelledCommands(): number {
     return this.#device.takenBack
   }
 
   /** Returns the start times of the most recent exchanges, including handshakes, in real milliseconds. */
-  contacts(): readonly number[] {
+  exchangeTimes(): readonly number[] {
     return this.#device.contacts.all()
   }
 
@@ -158,8 +158,8 @@ export class StripServer {
     if (this.#strip.boots !== this.#seenBoots) {
       // Power-cycling the strip closes the legacy port that was enabled through the account setting.
       this.#seenBoots = this.#strip.boots
-      this.#isDeaf = this.faults.deafUntilDiscovered
-      if (this.#transport === 'legacy-xor') this.#transport = this.#home
+      this.#awaitsDiscovery = this.faults.deafUntilDiscovered
+      if (this.#transport === 'legacy-xor') this.#transport = this.#defaultTransport
       this.expireSessions()
     }
     if (this.#strip.deviceId !== this.#seenIdentity) {
@@ -169,7 +169,7 @@ export class StripServer {
     const reachable = this.#reachable()
     const legacy = this.#transport === 'legacy-xor'
     await Promise.all([
-      this.#klap.set(reachable ? (legacy || this.#isDeaf ? 'closed' : 'answering') : 'silent'),
+      this.#klap.set(reachable ? (legacy || this.#awaitsDiscovery ? 'closed' : 'answering') : 'silent'),
       this.#legacy.set(reachable ? (legacy ? 'answering' : 'closed') : 'silent'),
     ])
   }
@@ -183,7 +183,7 @@ export class StripServer {
     return stripReachable(this.#device.site.world, this.#strip)
   }
 
-  #handle(request: WebRequest): Handled | Promise<Handled> {
+  #handle(request: WebRequest): TransportResult | Promise<TransportResult> {
     const credentials = this.#credentials
     switch (this.#transport) {
       case 'aes':
@@ -204,21 +204,21 @@ export class StripServer {
   async #listen(ports: StripPorts): Promise<void> {
     const http = createWebServer({
       device: this.#device,
-      answers: () => this.#klap.answers(),
+      answers: () => this.#klap.isResponding(),
       transport: () => this.#transport,
       handle: (request) => this.#handle(request),
     })
     this.#klap = await Listener.open(this.address, ports.klap, (socket) => http.emit('connection', socket))
     this.#legacy = await Listener.open(this.address, ports.legacy, (socket) =>
-      serveXor(this.#device, socket, () => this.#legacy.answers()),
+      serveXor(this.#device, socket, () => this.#legacy.isResponding()),
     )
     this.#discovery = await openDiscovery(
       {
         device: this.#device,
         address: this.address,
         discovered: () => {
-          if (!this.#isDeaf) return
-          this.#isDeaf = false
+          if (!this.#awaitsDiscovery) return
+          this.#awaitsDiscovery = false
           this.follow().catch(() => {})
         },
         speaks: () =>

@@ -38,7 +38,7 @@ export function clientOf(lab: Lab, login: Partial<KlapLogin> = {}): TestKlapClie
 }
 
 /** Returns a client that has completed the handshake. */
-export async function shaken(lab: Lab, login: Partial<KlapLogin> = {}): Promise<TestKlapClient> {
+export async function connectedClient(lab: Lab, login: Partial<KlapLogin> = {}): Promise<TestKlapClient> {
   const client = clientOf(lab, login)
   const status = await client.handshake()
   assert.equal(status, 200)

@@ -12,7 +12,7 @@ const digest = (name: string, ...parts: (string | Buffer)[]) =>
     .update(Buffer.concat(parts.map((part) => Buffer.from(part))))
     .digest()
 
-class TooLate extends Error {
+class RequestTimeout extends Error {
   readonly code = 'TIMEOUT'
 }
 
@@ -28,7 +28,7 @@ export function post(
   return new Promise((resolve, reject) => {
     const asked = request(url, { method: 'POST', agent, headers: { 'Content-Length': body.length, ...headers } })
     // The request's own timeout starts only after connecting, which never happens if the device is unresponsive.
-    const late = () => asked.destroy(new TooLate())
+    const late = () => asked.destroy(new RequestTimeout())
     const timer = setTimeout(late, timeoutMs)
     asked.on('close', () => clearTimeout(timer))
     asked.on('error', reject)

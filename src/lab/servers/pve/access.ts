@@ -2,7 +2,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { Grants, PveDelays, PveOptions } from './options.ts'
 import { LAB_TOKENS, LAB_USERS } from './options.ts'
 import type { Permission } from './parameters.ts'
-import { Refusal } from './refusal.ts'
+import { PveHttpError } from './refusal.ts'
 
 /** A ticket is valid for two hours. */
 const TICKET_S = 7_200
@@ -12,7 +12,7 @@ const KEY = 'proxmox-watchdog lab only'
 export type Caller = { readonly user: string; readonly tokenId: string | undefined; readonly grants: Grants }
 
 /** Implements authentication for the emulated API, with API tokens or with tickets and their CSRF tokens. */
-export class Access {
+export class PveAuthenticator {
   readonly #options: PveOptions
   readonly #delays: PveDelays
   readonly #nowS: () => number
@@ -27,9 +27,10 @@ export class Access {
   ticket(username: string, password: string) {
     const users = this.#options.users ?? LAB_USERS
     const user = Object.hasOwn(users, username) ? users[username] : undefined
-    const good = user !== undefined && (same(password, user.password ?? '') || this.#userOf(password) === username)
+    const good =
+      user !== undefined && (constantTimeEqual(password, user.password ?? '') || this.#userOf(password) === username)
     if (!good || password === '') {
-      throw new Refusal(401, 'authentication failure', { afterMs: this.#delays.refusedLoginMs })
+      throw new PveHttpError(401, 'authentication failure', { afterMs: this.#delays.refusedLoginMs })
     }
     const nowS = this.#nowS()
     const stamped = `PVE:${username}:${hex(nowS)}`
@@ -42,12 +43,12 @@ export class Access {
     const authorization = text(headers.authorization)
     if (authorization.startsWith('PVEAPIToken')) return this.#byToken(authorization)
     const ticket = /(?:^|;\s*)PVEAuthCookie=([^;]*)/.exec(text(headers.cookie))?.[1]
-    if (ticket === undefined) throw new Refusal(401, 'No ticket')
+    if (ticket === undefined) throw new PveHttpError(401, 'No ticket')
     const user = this.#userOf(decodeURIComponent(ticket))
     const known = user === undefined ? undefined : (this.#options.users ?? LAB_USERS)[user]
-    if (user === undefined || known === undefined) throw new Refusal(401, 'permission denied - invalid PVE ticket')
-    if (writes && !this.#csrfIsGood(text(headers.csrfpreventiontoken), user)) {
-      throw new Refusal(401, 'Permission denied - invalid csrf token')
+    if (user === undefined || known === undefined) throw new PveHttpError(401, 'permission denied - invalid PVE ticket')
+    if (writes && !this.#isCsrfTokenValid(text(headers.csrfpreventiontoken), user)) {
+      throw new PveHttpError(401, 'Permission denied - invalid csrf token')
     }
     return { user, tokenId: undefined, grants: known.grants }
   }
@@ -55,26 +56,26 @@ export class Access {
   #byToken(authorization: string): Caller {
     const [, id, secret] = /^PVEAPIToken=([^=\s]+)[=:](\S+)$/.exec(authorization) ?? []
     const afterMs = this.#delays.refusedLoginMs
-    if (id === undefined || secret === undefined) throw new Refusal(401, 'no token provided!', { afterMs })
+    if (id === undefined || secret === undefined) throw new PveHttpError(401, 'no token provided!', { afterMs })
     const tokens = this.#options.tokens ?? LAB_TOKENS
     const token = Object.hasOwn(tokens, id) ? tokens[id] : undefined
-    if (token === undefined) throw new Refusal(401, 'invalid token value!', { afterMs })
-    if (!same(secret, token.secret)) throw new Refusal(401, 'invalid token value!', { afterMs })
+    if (token === undefined) throw new PveHttpError(401, 'invalid token value!', { afterMs })
+    if (!constantTimeEqual(secret, token.secret)) throw new PveHttpError(401, 'invalid token value!', { afterMs })
     const [user = '', tokenId] = id.split('!')
     return { user, tokenId, grants: token.grants }
   }
 
   #userOf(ticket: string): string | undefined {
     const [, stamped = '', user, at = ''] = /^((?:PVE:([^:]+):([0-9A-F]{8})))::/.exec(ticket) ?? []
-    if (user === undefined || !same(ticket, `${stamped}::${sign(stamped)}`)) return undefined
+    if (user === undefined || !constantTimeEqual(ticket, `${stamped}::${sign(stamped)}`)) return undefined
     const ageS = this.#nowS() - Number.parseInt(at, 16)
     return ageS >= -300 && ageS <= TICKET_S ? user : undefined
   }
 
-  #csrfIsGood(token: string, user: string): boolean {
+  #isCsrfTokenValid(token: string, user: string): boolean {
     const [at = ''] = token.split(':')
     const ageS = this.#nowS() - Number.parseInt(at, 16)
-    return same(token, `${at}:${sign(`${at}:${user}`)}`) && ageS >= -300 && ageS <= TICKET_S
+    return constantTimeEqual(token, `${at}:${sign(`${at}:${user}`)}`) && ageS >= -300 && ageS <= TICKET_S
   }
 }
 
@@ -87,7 +88,7 @@ export function privilegesOn(grants: Grants, path: string): readonly string[] {
   }
 }
 
-export function may(caller: Caller, path: string, ...anyOf: readonly string[]): boolean {
+export function hasPrivilege(caller: Caller, path: string, ...anyOf: readonly string[]): boolean {
   const has = privilegesOn(caller.grants, path)
   return anyOf.some((privilege) => has.includes(privilege))
 }
@@ -104,10 +105,10 @@ export function checkPermission(
   if (!Array.isArray(permission) || permission[0] !== 'perm') return
   const [, template, privileges, any] = permission as [string, string, string[], string | undefined]
   const path = template.replace(/\{(\w+)\}/g, (_, name: string) => parameters[name] ?? '')
-  const has = privileges.map((privilege) => may(caller, path, privilege))
+  const has = privileges.map((privilege) => hasPrivilege(caller, path, privilege))
   const allowed = any === 'any' ? has.includes(true) : !has.includes(false)
   if (!allowed) {
-    throw new Refusal(403, `Permission check failed (${path}, ${privileges.join(any === 'any' ? '|' : ', ')})`)
+    throw new PveHttpError(403, `Permission check failed (${path}, ${privileges.join(any === 'any' ? '|' : ', ')})`)
   }
 }
 
@@ -122,7 +123,7 @@ function sign(what: string): string {
   return createHmac('sha256', KEY).update(what).digest('base64')
 }
 
-function same(one: string, other: string): boolean {
+function constantTimeEqual(one: string, other: string): boolean {
   const [a, b] = [Buffer.from(one), Buffer.from(other)]
   return a.length === b.length && timingSafeEqual(a, b)
 }

@@ -1,21 +1,21 @@
 import { hangGuest, hasDriver, systemOf, WATCHDOG_TIMEOUT_S } from '../../world/cluster/guest-system.ts'
 import type { Guest, World } from '../../world/index.ts'
-import type { Answer, Call } from './call.ts'
+import type { ApiCall, RouteHandler } from './call.ts'
 import { guestWithAgent, uuid } from './guest-answers.ts'
-import { Refusal } from './refusal.ts'
+import { PveHttpError } from './refusal.ts'
 
 // These handlers follow PVE/API2/Qemu/Agent.pm of qemu-server 9.2.6, with the error messages of qemu-ga 7.2.
 
-export const agentPing: Answer = (call) => {
+export const agentPing: RouteHandler = (call) => {
   guestWithAgent(call)
   return { result: {} }
 }
 
-export const agentOsInfo: Answer = (call) => ({ result: { id: systemOf(guestWithAgent(call)).os } })
+export const agentOsInfo: RouteHandler = (call) => ({ result: { id: systemOf(guestWithAgent(call)).os } })
 
-export const agentFileRead: Answer = (call) => {
+export const agentFileRead: RouteHandler = (call) => {
   const { file = '' } = call.parameters
-  const value = filesOf(allowing(call, 'guest-file-open')).get(file)
+  const value = filesOf(guestAllowingCommand(call, 'guest-file-open')).get(file)
   if (value === undefined) throw agentError(`failed to open file '${file}' (mode: 'r'): No such file or directory`)
   return { content: `${value}\n`, 'bytes-read': value.length + 1 }
 }
@@ -36,21 +36,21 @@ function filesOf(guest: Guest): ReadonlyMap<string, string> {
   ])
 }
 
-export const agentExec: Answer = (call) => {
-  const guest = allowing(call, 'guest-exec')
+export const agentExec: RouteHandler = (call) => {
+  const guest = guestAllowingCommand(call, 'guest-exec')
   const { command, 'input-data': script = '' } = call.parameters
   const { os, commands } = systemOf(guest)
   if (command !== '/bin/sh' || os === 'mswindows') {
     throw agentError('Failed to execute child process (No such file or directory)')
   }
   const pid = Math.max(1000, ...Object.keys(commands).map(Number)) + 1
-  commands[pid] = run(call.world, guest, script)
+  commands[pid] = simulateScript(call.world, guest, script)
   return { pid }
 }
 
 /** Returns the result of a command. The agent reports it only once and then forgets the command. */
-export const agentExecStatus: Answer = (call) => {
-  const { commands } = systemOf(allowing(call, 'guest-exec-status'))
+export const agentExecStatus: RouteHandler = (call) => {
+  const { commands } = systemOf(guestAllowingCommand(call, 'guest-exec-status'))
   const { pid = '' } = call.parameters
   const ended = commands[pid]
   if (ended === undefined) throw agentError("Invalid parameter 'pid'")
@@ -63,7 +63,7 @@ export const agentExecStatus: Answer = (call) => {
  * Simulates a script by recognising characteristic strings, because the lab has no shell. The real scripts are tested
  * in QEMU.
  */
-function run(world: World, guest: Guest, script: string) {
+function simulateScript(world: World, guest: Guest, script: string) {
   const system = systemOf(guest)
   if (script.includes('echo c >/proc/sysrq-trigger')) {
     hangGuest(world, guest, Number(/echo (\d+) >\/proc\/sys\/kernel\/panic/.exec(script)?.[1] ?? 0))
@@ -88,12 +88,12 @@ function inspection(guest: Guest): string {
   return `${lines.join('\n')}\n`
 }
 
-function allowing(call: Call, command: string): Guest {
+function guestAllowingCommand(call: ApiCall, command: string): Guest {
   const guest = guestWithAgent(call)
   if (systemOf(guest).agent === 'restricted') throw agentError(`Command ${command} has been disabled`)
   return guest
 }
 
-function agentError(description: string): Refusal {
-  return new Refusal(500, `Agent error: ${description}`)
+function agentError(description: string): PveHttpError {
+  return new PveHttpError(500, `Agent error: ${description}`)
 }

@@ -3,15 +3,15 @@ import type { Caller } from './access.ts'
 import type { PveFaults } from './faults.ts'
 import type { PveDelays } from './options.ts'
 import type { Parameters } from './parameters.ts'
-import type { Wall } from './wall.ts'
+import type { NodeWallClock } from './wall.ts'
 
 /** The context of one API request. */
-export type Call = {
+export type ApiCall = {
   readonly world: World
   readonly cluster: Cluster
   /** The node that handles the request, which differs from the receiving node if the request was proxied. */
   readonly node: ClusterNode
-  readonly wall: Wall
+  readonly wall: NodeWallClock
   readonly version: ProxmoxVersion
   readonly parameters: Parameters
   readonly caller: Caller
@@ -20,10 +20,10 @@ export type Call = {
 }
 
 /** A route handler. It returns the `data` field of the response, or throws to send an error response. */
-export type Answer = (call: Call) => unknown
+export type RouteHandler = (call: ApiCall) => unknown
 
 /** A handler result with additional top-level fields next to `data`. */
-export class Beside {
+export class ResultWithFields {
   readonly data: unknown
   readonly fields: Readonly<Record<string, unknown>>
 
@@ -36,7 +36,7 @@ export class Beside {
 /**
  * A handler result with an effect that runs after the response is sent, so that a node can reply before it shuts down.
  */
-export class Afterwards {
+export class ResultWithEffect {
   readonly data: unknown
   readonly run: () => void
 
@@ -47,6 +47,6 @@ export class Afterwards {
 }
 
 /** Reports whether the node runs Proxmox VE 9. Earlier versions lack some fields and routes. */
-export function isNine(call: Call): boolean {
+export function isVersion9(call: ApiCall): boolean {
   return call.version.startsWith('9')
 }

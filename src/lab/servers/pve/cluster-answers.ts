@@ -1,7 +1,7 @@
 import { hash } from '../../world/cluster/journal.ts'
 import { reachesQdevice } from '../../world/cluster/quorum.ts'
 import { findNode, viewOf } from '../../world/index.ts'
-import { type Answer, type Call, isNine } from './call.ts'
+import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
 
 const VERSIONS = {
   '7.4': { version: '7.4-17', release: '7.4', repoid: '513c62be' },
@@ -10,40 +10,47 @@ const VERSIONS = {
   '9.2': { version: '9.2.11', release: '9.2', repoid: '14a22df3deadbeef' },
 } as const
 
-export const version: Answer = ({ version: which }) => VERSIONS[which]
+export const version: RouteHandler = ({ version: which }) => VERSIONS[which]
 
-export function managerVersion({ version: which }: Call): string {
+export function managerVersion({ version: which }: ApiCall): string {
   const { version: full, repoid } = VERSIONS[which]
   return `pve-manager/${full}/${repoid}`
 }
 
 /** This route does not report votes, and it still returns `quorate: 1` after the QDevice is lost. */
-export const clusterStatus: Answer = ({ world, cluster, node, faults }) => {
+export const clusterStatus: RouteHandler = ({ world, cluster, node, faults }) => {
   const { members, quorate } = viewOf(world, cluster, node)
   const name = faults.ownName ?? cluster.ownName
-  const row = { type: 'cluster', id: 'cluster', name, version: 4, nodes: cluster.nodes.length, quorate: flag(quorate) }
+  const row = {
+    type: 'cluster',
+    id: 'cluster',
+    name,
+    version: 4,
+    nodes: cluster.nodes.length,
+    quorate: toFlag(quorate),
+  }
   const nodes = cluster.nodes.map((other) => ({
     type: 'node',
     id: `node/${other.name}`,
     name: other.name,
     nodeid: other.id,
     ip: other.address,
-    online: flag(members.includes(other.name)),
-    local: flag(other === node),
+    online: toFlag(members.includes(other.name)),
+    local: toFlag(other === node),
     level: '',
   }))
   return cluster.standalone ? nodes.map((one) => ({ ...one, nodeid: 0 })) : [row, ...nodes]
 }
 
 /** This route returns numbers as strings, because Proxmox copies them verbatim from corosync.conf. */
-export const configNodes: Answer = ({ cluster }) => {
+export const configNodes: RouteHandler = ({ cluster }) => {
   if (cluster.standalone) return []
   return cluster.nodes.map(({ name, id, votes, address }) => {
     return { node: name, name, nodeid: `${id}`, quorum_votes: `${votes}`, ring0_addr: address }
   })
 }
 
-export const configQdevice: Answer = ({ world, cluster, node, wall }) => {
+export const configQdevice: RouteHandler = ({ world, cluster, node, wall }) => {
   const { qdevice } = cluster
   // The API queries the node's own QDevice daemon, so a stopped daemon looks as if no QDevice were configured.
   if (qdevice === undefined || node.qdeviceStopped) return {}
@@ -59,13 +66,13 @@ export const configQdevice: Answer = ({ world, cluster, node, wall }) => {
   }
 }
 
-export const options: Answer = ({ cluster }) => {
+export const options: RouteHandler = ({ cluster }) => {
   const tags = [...new Set(cluster.guests.flatMap((guest) => guest.tags))].toSorted()
   return { keyboard: 'en-us', mac_prefix: 'BC:24:11', description: '', 'allowed-tags': tags }
 }
 
 /** Lists the nodes. Uptime and load are omitted for a node that is not currently a cluster member. */
-export const nodes: Answer = (call) => {
+export const nodes: RouteHandler = (call) => {
   return call.cluster.nodes.map((node) => {
     const { hastate: _ha, 'cgroup-mode': _mode, ...row } = nodeRow(call, node.name)
     return { ...row, ssl_fingerprint: fingerprint(node.name) }
@@ -78,7 +85,7 @@ function fingerprint(name: string): string {
 }
 
 /** Returns a node's entry in `/cluster/resources`. */
-export function nodeRow(call: Call, name: string): Record<string, unknown> {
+export function nodeRow(call: ApiCall, name: string): Record<string, unknown> {
   const { world, cluster, node: viewer, wall } = call
   const found = findNode(world, name)
   const view = viewOf(world, cluster, viewer)
@@ -93,22 +100,22 @@ export function nodeRow(call: Call, name: string): Record<string, unknown> {
     maxcpu: found?.node.cpus ?? 0,
     maxmem: memory,
     maxdisk: DISK_BYTES,
-    ...(isNine(call) ? { 'cgroup-mode': 2 } : {}),
+    ...(isVersion9(call) ? { 'cgroup-mode': 2 } : {}),
     ...(cluster.ha.services.length === 0 ? {} : { hastate: view.ha.nodeStates[name] ?? 'online' }),
   }
   if (!online || found === undefined) return row
   const uptime = wall.spanS(world.nowMs - found.node.bootedMs)
-  return { ...row, cpu: busy(call, name), mem: Math.floor(memory * 0.4), disk: DISK_USED_BYTES, uptime }
+  return { ...row, cpu: cpuUsage(call, name), mem: Math.floor(memory * 0.4), disk: DISK_USED_BYTES, uptime }
 }
 
 export const DISK_BYTES = 270_553_174_016
 export const DISK_USED_BYTES = 36_682_629_120
 
 /** Returns a pseudo-random CPU usage that always has a fractional part, like a real one. */
-export function busy({ world }: Call, name: string): number {
+export function cpuUsage({ world }: ApiCall, name: string): number {
   return 0.05 + ((hash(`${name}@${Math.floor(world.nowMs / 10_000)}`) % 4_000) + 0.5) / 10_000
 }
 
-export function flag(value: boolean): 0 | 1 {
+export function toFlag(value: boolean): 0 | 1 {
   return value ? 1 : 0
 }

@@ -4,17 +4,17 @@ import { bytesUntil } from '../../world/cluster/load.ts'
 import type { ServiceView } from '../../world/cluster/types.ts'
 import { type GuestView, guestSeenBy, haSeenBy } from '../../world/cluster/view.ts'
 import type { Guest } from '../../world/index.ts'
-import { may } from './access.ts'
-import { type Answer, type Call, isNine } from './call.ts'
-import { busy, flag } from './cluster-answers.ts'
-import { Refusal } from './refusal.ts'
+import { hasPrivilege } from './access.ts'
+import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
+import { cpuUsage, toFlag } from './cluster-answers.ts'
+import { PveHttpError } from './refusal.ts'
 
 const PRESSURES = ['cpusome', 'cpufull', 'iosome', 'iofull', 'memorysome', 'memoryfull'] as const
 
 /**
  * Returns a guest's entry in `/cluster/resources`. If its node has stopped reporting, only configured fields remain.
  */
-export function guestRow(call: Call, view: GuestView, services: readonly ServiceView[]): Record<string, unknown> {
+export function guestRow(call: ApiCall, view: GuestView, services: readonly ServiceView[]): Record<string, unknown> {
   const { guest, status } = view
   const service = services.find((one) => one.guest === guest.id)
   const row = {
@@ -28,16 +28,16 @@ export function guestRow(call: Call, view: GuestView, services: readonly Service
     ...(service === undefined ? {} : { hastate: service.state }),
   }
   if (status === 'unknown') return row
-  return { ...row, name: guest.name, template: flag(guest.template), ...figures(call, view), maxcpu: guest.cores }
+  return { ...row, name: guest.name, template: toFlag(guest.template), ...usageFields(call, view), maxcpu: guest.cores }
 }
 
-function figures(call: Call, { guest, status, asOfMs }: GuestView) {
+function usageFields(call: ApiCall, { guest, status, asOfMs }: GuestView) {
   const runs = status === 'running'
   const uptime = runs ? call.wall.spanS(asOfMs - guest.sinceMs) : 0
   const busyS = runs ? call.wall.spanS((systemOf(guest).frozen?.sinceMs ?? asOfMs) - guest.sinceMs) : 0
   return {
     uptime,
-    cpu: runs ? busy(call, guest.id) / 4 : 0,
+    cpu: runs ? cpuUsage(call, guest.id) / 4 : 0,
     mem: runs ? Math.floor(guest.memoryBytes / 2) : 0,
     maxmem: guest.memoryBytes,
     disk: 0,
@@ -46,7 +46,7 @@ function figures(call: Call, { guest, status, asOfMs }: GuestView) {
     netout: runs ? bytesUntil(`${guest.id}/out`, busyS) : 0,
     diskread: runs ? bytesUntil(`${guest.id}/read`, busyS) : 0,
     diskwrite: runs ? bytesUntil(`${guest.id}/write`, busyS) : 0,
-    ...(isNine(call) ? { memhost: runs ? Math.floor(guest.memoryBytes / 2) : 0 } : {}),
+    ...(isVersion9(call) ? { memhost: runs ? Math.floor(guest.memoryBytes / 2) : 0 } : {}),
   }
 }
 
@@ -55,24 +55,28 @@ function tagsOf(guest: Guest) {
 }
 
 /** Lists the guests of one type that the cluster file system assigns to this node. */
-export const guestsOn = (type: 'qemu' | 'lxc'): Answer => {
+export const guestsOn = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {
     const { world, cluster, node } = call
     return cluster.guests.flatMap((guest) => {
       const view = guestSeenBy(world, node, guest)
-      if (guest.type !== type || view.node !== node.name || !may(call.caller, `/vms/${guest.vmid}`, 'VM.Audit')) {
+      if (
+        guest.type !== type ||
+        view.node !== node.name ||
+        !hasPrivilege(call.caller, `/vms/${guest.vmid}`, 'VM.Audit')
+      ) {
         return []
       }
-      return [{ ...guestOf(call, view), ...(call.parameters.full === '1' ? fromMonitor(call, view) : {}) }]
+      return [{ ...guestOf(call, view), ...(call.parameters.full === '1' ? qemuMonitorFields(call, view) : {}) }]
     })
   }
 }
 
-function guestOf(call: Call, view: GuestView): Record<string, unknown> {
+function guestOf(call: ApiCall, view: GuestView): Record<string, unknown> {
   const { guest } = view
   const runs = view.status === 'running'
-  const { mem, ...rest } = figures(call, view)
-  const pressures = isNine(call) ? Object.fromEntries(PRESSURES.map((name) => [`pressure${name}`, 0])) : {}
+  const { mem, ...rest } = usageFields(call, view)
+  const pressures = isVersion9(call) ? Object.fromEntries(PRESSURES.map((name) => [`pressure${name}`, 0])) : {}
   return {
     vmid: guest.vmid,
     name: guest.name,
@@ -90,27 +94,27 @@ function guestOf(call: Call, view: GuestView): Record<string, unknown> {
 }
 
 /** Returns the guest named in the path. Throws if it is not on this node. */
-export function guestHere(call: Call, type: 'qemu' | 'lxc'): GuestView {
+export function requireLocalGuest(call: ApiCall, type: 'qemu' | 'lxc'): GuestView {
   const { world, cluster, node, parameters } = call
   const guest = cluster.guests.find((one) => one.type === type && `${one.vmid}` === parameters.vmid)
   const view = guest === undefined ? undefined : guestSeenBy(world, node, guest)
   if (view === undefined || view.node !== node.name) {
     const folder = type === 'qemu' ? 'qemu-server' : 'lxc'
     const file = `nodes/${node.name}/${folder}/${parameters.vmid}.conf`
-    throw new Refusal(500, `Configuration file '${file}' does not exist`)
+    throw new PveHttpError(500, `Configuration file '${file}' does not exist`)
   }
   return view
 }
 
-export const guestStatus = (type: 'qemu' | 'lxc'): Answer => {
+export const guestStatus = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {
-    const view = guestHere(call, type)
+    const view = requireLocalGuest(call, type)
     const { guest } = view
     const service = haSeenBy(call.world, call.cluster, call.node).services.find((one) => one.guest === guest.id)
     const ha = service === undefined ? { managed: 0 } : { managed: 1, state: service.state }
     const row = { ...guestOf(call, view), ha }
     if (type === 'lxc') return row
-    return { ...row, ...(guest.agent ? { agent: 1 } : {}), ...fromMonitor(call, view) }
+    return { ...row, ...(guest.agent ? { agent: 1 } : {}), ...qemuMonitorFields(call, view) }
   }
 }
 
@@ -118,7 +122,7 @@ export const guestStatus = (type: 'qemu' | 'lxc'): Answer => {
  * Returns the fields that `vmstatus` gets from QEMU. If QEMU does not respond, `qmpstatus` repeats `status`
  * (PVE/QemuServer.pm).
  */
-function fromMonitor({ world }: Call, { guest, status }: GuestView) {
+function qemuMonitorFields({ world }: ApiCall, { guest, status }: GuestView) {
   const { halted, frozen, bootedMs } = systemOf(guest)
   if (status !== 'running' || halted === 'blocked') return { qmpstatus: status }
   const half = Math.floor(guest.memoryBytes / 2)
@@ -150,9 +154,9 @@ export function volumeOf({ storage, vmid }: Guest): string {
 }
 
 /** Returns a guest's configuration. As in Proxmox, unset options are omitted and some numbers are strings. */
-export const guestConfig = (type: 'qemu' | 'lxc'): Answer => {
+export const guestConfig = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {
-    const { guest } = guestHere(call, type)
+    const { guest } = requireLocalGuest(call, type)
     const memoryMiB = Math.round(guest.memoryBytes / 1024 ** 2)
     const common = {
       digest: digest(guest),
@@ -191,18 +195,18 @@ export const guestConfig = (type: 'qemu' | 'lxc'): Answer => {
 }
 
 /** Returns the VM if its agent is available, like `assert_agent_available` in PVE/QemuServer/Agent.pm. */
-export function guestWithAgent(call: Call): Guest {
-  const view = guestHere(call, 'qemu')
+export function guestWithAgent(call: ApiCall): Guest {
+  const view = requireLocalGuest(call, 'qemu')
   const { guest } = view
-  if (!guest.agent) throw new Refusal(500, 'No QEMU guest agent configured')
-  if (view.status !== 'running') throw new Refusal(500, `VM ${guest.vmid} is not running`)
+  if (!guest.agent) throw new PveHttpError(500, 'No QEMU guest agent configured')
+  if (view.status !== 'running') throw new PveHttpError(500, `VM ${guest.vmid} is not running`)
   const { agent, frozen, halted } = systemOf(guest)
-  if (agent === 'stopped' || frozen || halted) throw new Refusal(500, 'QEMU guest agent is not running')
+  if (agent === 'stopped' || frozen || halted) throw new PveHttpError(500, 'QEMU guest agent is not running')
   return guest
 }
 
 /** Returns the network addresses that the guest agent reports. Fails if the agent is not available. */
-export const agentInterfaces: Answer = (call) => {
+export const agentInterfaces: RouteHandler = (call) => {
   const guest = guestWithAgent(call)
   const address = (ip: string) => ({ 'ip-address': ip, 'ip-address-type': kind(ip), prefix: 24 })
   return {
@@ -213,8 +217,8 @@ export const agentInterfaces: Answer = (call) => {
   }
 }
 
-export const containerInterfaces: Answer = (call) => {
-  const view = guestHere(call, 'lxc')
+export const containerInterfaces: RouteHandler = (call) => {
+  const view = requireLocalGuest(call, 'lxc')
   if (view.status !== 'running') return null
   const rows = [{ name: 'lo', hwaddr: '00:00:00:00:00:00', inet: '127.0.0.1/8' }]
   const [ip] = view.guest.addresses

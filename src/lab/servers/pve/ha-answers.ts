@@ -1,31 +1,31 @@
 import { armHa, disarmHa } from '../../world/cluster/disarm.ts'
 import type { LrmMode, LrmView, ServiceView } from '../../world/cluster/types.ts'
 import { haSeenBy } from '../../world/cluster/view.ts'
-import { type Answer, type Call, isNine } from './call.ts'
-import { flag } from './cluster-answers.ts'
-import { noQuorum, Refusal } from './refusal.ts'
+import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
+import { toFlag } from './cluster-answers.ts'
+import { noQuorum, PveHttpError } from './refusal.ts'
 
 /** An LRM or master timestamp older than this is reported as `old timestamp - dead?` (PVE/API2/HA/Status.pm). */
-const OLD_S = 30
+const STALE_AFTER_S = 30
 /** A timestamp that is more than this far in the future is reported as time drift. */
 const DRIFT_S = 2
-const MAX = { max_restart: 1, max_relocate: 1 }
+const SERVICE_LIMITS = { max_restart: 1, max_relocate: 1 }
 
-export const haCurrent: Answer = (call) => {
+export const haCurrent: RouteHandler = (call) => {
   const { world, cluster, node, wall } = call
   const seen = haSeenBy(world, cluster, node)
   const quorum = {
     id: 'quorum',
     type: 'quorum',
     node: node.name,
-    quorate: flag(node.quorate),
+    quorate: toFlag(node.quorate),
     status: node.quorate ? 'OK' : 'No quorum on node!',
   }
   const items: object[] = [quorum]
   if (seen.master !== undefined) {
     const { armed, mode } = cluster.ha
     const disarm = armed === 'armed' ? '' : ` - ${armed}, resource mode: ${mode}`
-    const status = `${seen.master} (${ageWords(call, seen.masterStampMs)}, ${wall.words(seen.masterStampMs)})${disarm}`
+    const status = `${seen.master} (${timestampStatus(call, seen.masterStampMs)}, ${wall.words(seen.masterStampMs)})${disarm}`
     items.push({ id: 'master', type: 'master', node: seen.master, status, timestamp: wall.s(seen.masterStampMs) })
   }
   if (reportsFencing(call)) items.push(fencing(call))
@@ -37,8 +37,8 @@ export const haCurrent: Answer = (call) => {
 }
 
 /** Reports whether the status has a fencing entry, which pve-ha-manager 5.1.3 added together with `disarm-ha`. */
-function reportsFencing(call: Call): boolean {
-  return isNine(call) && call.cluster.disarmsHa
+function reportsFencing(call: ApiCall): boolean {
+  return isVersion9(call) && call.cluster.disarmsHa
 }
 
 /**
@@ -46,7 +46,7 @@ function reportsFencing(call: Call): boolean {
  * configuration is reported. While HA is disarmed with `ignore`, the manager keeps its states and only the displayed
  * state changes.
  */
-function serviceItem(call: Call, { sid, node, state, requested }: ServiceView) {
+function serviceItem(call: ApiCall, { sid, node, state, requested }: ServiceView) {
   const { armed, mode } = call.cluster.ha
   const isSuspended = armed !== 'armed' && mode === 'ignore'
   const kept = isSuspended && state === 'ignored' && requested !== 'ignored' ? requested : state
@@ -60,18 +60,18 @@ function serviceItem(call: Call, { sid, node, state, requested }: ServiceView) {
     ...(kept === 'ignored' ? {} : { crm_state: kept }),
     request_state: requested,
     status: `${sid} (${node}, ${verbose})`,
-    ...MAX,
-    ...(isNine(call) ? { failback: 1 } : {}),
+    ...SERVICE_LIMITS,
+    ...(isVersion9(call) ? { failback: 1 } : {}),
   }
 }
 
 /**
  * Returns the status entry of an LRM. The watchdog state appears only in the status text, and is not always accurate.
  */
-function lrmItem(call: Call, name: string, lrm: LrmView | undefined) {
+function lrmItem(call: ApiCall, name: string, lrm: LrmView | undefined) {
   const { wall } = call
   const stampMs = lrm?.stampMs ?? 0
-  const age = ageWords(call, stampMs)
+  const age = timestampStatus(call, stampMs)
   const state = lrm?.state ?? 'unknown'
   const mode = modeOf(call, lrm?.mode)
   const isKept = mode === 'maintenance' || mode === 'disarm'
@@ -90,22 +90,25 @@ function lrmItem(call: Call, name: string, lrm: LrmView | undefined) {
 }
 
 /** Returns the mode that an LRM last wrote, except that `active` becomes `disarm` while HA is disarmed. */
-function modeOf({ cluster }: Call, written: LrmMode = 'active'): LrmMode | 'disarm' {
+function modeOf({ cluster }: ApiCall, written: LrmMode = 'active'): LrmMode | 'disarm' {
   return written === 'active' && cluster.ha.armed !== 'armed' ? 'disarm' : written
 }
 
-function isBusy({ cluster }: Call, name: string): boolean {
+function isBusy({ cluster }: ApiCall, name: string): boolean {
   const rests = ['stopped', 'freeze', 'error', 'ignored']
   return cluster.ha.services.some(({ node, state }) => node === name && !rests.includes(state))
 }
 
-function ageWords({ world, wall }: Call, stampMs: number): 'active' | 'old timestamp - dead?' | 'detected time drift!' {
+function timestampStatus(
+  { world, wall }: ApiCall,
+  stampMs: number,
+): 'active' | 'old timestamp - dead?' | 'detected time drift!' {
   const ageS = wall.s(world.nowMs) - wall.s(stampMs)
-  if (ageS > OLD_S) return 'old timestamp - dead?'
+  if (ageS > STALE_AFTER_S) return 'old timestamp - dead?'
   return ageS < -DRIFT_S ? 'detected time drift!' : 'active'
 }
 
-function fencing({ cluster, node }: Call) {
+function fencing({ cluster, node }: ApiCall) {
   const { armed, mode, services, master } = cluster.ha
   const state = armed === 'armed' && services.length === 0 ? 'standby' : armed
   const holder = { armed: 'active', standby: 'standby', disarming: 'active', disarmed: 'released' }[state]
@@ -115,7 +118,7 @@ function fencing({ cluster, node }: Call) {
   return mode === undefined ? item : { ...item, resource_mode: mode }
 }
 
-export const managerStatus: Answer = (call) => {
+export const managerStatus: RouteHandler = (call) => {
   const { world, cluster, node, wall } = call
   const seen = haSeenBy(world, cluster, node)
   const { armed, mode: disarmMode } = cluster.ha
@@ -129,7 +132,7 @@ export const managerStatus: Answer = (call) => {
   const wanted = cluster.nodes.filter(({ maintenance }) => maintenance).map(({ name }) => [name, { maintenance: 1 }])
   return {
     // `quorate` is a string here, although other routes return a number.
-    quorum: { node: node.name, quorate: `${flag(node.quorate)}` },
+    quorum: { node: node.name, quorate: `${toFlag(node.quorate)}` },
     manager_status: {
       ...(seen.master === undefined ? {} : { master_node: seen.master }),
       service_status: Object.fromEntries(services),
@@ -142,10 +145,10 @@ export const managerStatus: Answer = (call) => {
   }
 }
 
-export const haResources: Answer = (call) => {
+export const haResources: RouteHandler = (call) => {
   return call.cluster.ha.services.map(({ sid, requested }) => {
     const digest = 'afe27bda764ace826e8f8789c1dfcd616b4558e9'
-    const group = isNine(call) ? undefined : confined(call).find((one) => one.sid === sid)?.name
+    const group = isVersion9(call) ? undefined : nodeRestrictedServices(call).find((one) => one.sid === sid)?.name
     return { sid, type: sid.split(':')[0], state: requested, digest, group }
   })
 }
@@ -153,10 +156,10 @@ export const haResources: Answer = (call) => {
 /**
  * Changes the requested state. The manager applies it in its next round, and an LRM releases its lock only much later.
  */
-export const setHaResource: Answer = ({ cluster, node, parameters, delays }) => {
+export const setHaResource: RouteHandler = ({ cluster, node, parameters, delays }) => {
   const service = cluster.ha.services.find(({ sid }) => sid === parameters.sid)
   if (!node.quorate) throw noQuorum(delays.lockMs)
-  if (service === undefined) throw new Refusal(500, `no such resource '${parameters.sid}'`)
+  if (service === undefined) throw new PveHttpError(500, `no such resource '${parameters.sid}'`)
   const { state } = parameters
   if (state !== undefined) service.requested = REQUESTS[state as keyof typeof REQUESTS]
   return null
@@ -170,7 +173,7 @@ const REQUESTS = {
   ignored: 'ignored',
 } as const
 
-function confined({ cluster }: Call) {
+function nodeRestrictedServices({ cluster }: ApiCall) {
   return cluster.ha.services.flatMap(({ sid, guest }) => {
     const { name, haNodes } = cluster.guests.find(({ id }) => id === guest) ?? {}
     return haNodes === undefined ? [] : [{ name, sid, nodes: haNodes.map((node) => `${node}:1`).join() }]
@@ -178,30 +181,30 @@ function confined({ cluster }: Call) {
 }
 
 /** Proxmox VE 9 replaced HA groups with rules, so each version supports only one of the two routes. */
-export const haRules: Answer = (call) => {
+export const haRules: RouteHandler = (call) => {
   const rule = { type: 'node-affinity', strict: 1 }
-  if (isNine(call))
-    return confined(call).map(({ name, sid, nodes }) => ({ ...rule, rule: name, resources: sid, nodes }))
-  throw new Refusal(501, "Method 'GET /cluster/ha/rules' not implemented")
+  if (isVersion9(call))
+    return nodeRestrictedServices(call).map(({ name, sid, nodes }) => ({ ...rule, rule: name, resources: sid, nodes }))
+  throw new PveHttpError(501, "Method 'GET /cluster/ha/rules' not implemented")
 }
-export const haGroups: Answer = (call) => {
-  if (!isNine(call))
-    return confined(call).map(({ name, nodes }) => ({ type: 'group', group: name, restricted: 1, nodes }))
-  throw new Refusal(500, 'cannot index groups: ha groups have been migrated to rules')
+export const haGroups: RouteHandler = (call) => {
+  if (!isVersion9(call))
+    return nodeRestrictedServices(call).map(({ name, nodes }) => ({ type: 'group', group: name, restricted: 1, nodes }))
+  throw new PveHttpError(500, 'cannot index groups: ha groups have been migrated to rules')
 }
 
-export const disarm: Answer = (call) => {
+export const disarm: RouteHandler = (call) => {
   const { world, cluster, node, parameters, delays } = call
-  if (!reportsFencing(call)) throw new Refusal(501, "Method 'POST /cluster/ha/status/disarm-ha' not implemented")
+  if (!reportsFencing(call)) throw new PveHttpError(501, "Method 'POST /cluster/ha/status/disarm-ha' not implemented")
   if (!node.quorate) throw noQuorum(delays.lockMs)
   // The call only queues a command for the manager, which ignores it if HA is already disarmed.
   disarmHa(world, cluster, parameters['resource-mode'] === 'ignore' ? 'ignore' : 'freeze')
   return null
 }
 
-export const arm: Answer = (call) => {
+export const arm: RouteHandler = (call) => {
   const { world, cluster, node, delays } = call
-  if (!reportsFencing(call)) throw new Refusal(501, "Method 'POST /cluster/ha/status/arm-ha' not implemented")
+  if (!reportsFencing(call)) throw new PveHttpError(501, "Method 'POST /cluster/ha/status/arm-ha' not implemented")
   if (!node.quorate) throw noQuorum(delays.lockMs)
   armHa(world, cluster)
   return null

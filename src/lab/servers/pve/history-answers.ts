@@ -1,9 +1,9 @@
 import { bytesUntil, loadAt } from '../../world/cluster/load.ts'
 import { usedBytes } from '../../world/cluster/storage.ts'
-import { type Answer, type Call, isNine } from './call.ts'
+import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
 import { DISK_BYTES, DISK_USED_BYTES } from './cluster-answers.ts'
-import { guestHere } from './guest-answers.ts'
-import { Refusal } from './refusal.ts'
+import { requireLocalGuest } from './guest-answers.ts'
+import { PveHttpError } from './refusal.ts'
 
 const MINUTE = 60
 /** For each timeframe, the seconds between data points and the number of points. */
@@ -26,13 +26,17 @@ const SPANS: Readonly<Record<string, readonly [number, number]>> = {
 /**
  * Generates RRD data points. Points from before `sinceMs` have only a timestamp, as they do for downtime in Proxmox.
  */
-function points(call: Call, sinceMs: number, values: (atS: number, labS: number) => Record<string, number>): object[] {
+function rrdPoints(
+  call: ApiCall,
+  sinceMs: number,
+  values: (atS: number, labS: number) => Record<string, number>,
+): object[] {
   const { parameters, world, wall } = call
-  const spans = isNine(call) ? SPANS_9 : SPANS
+  const spans = isVersion9(call) ? SPANS_9 : SPANS
   const span = spans[parameters.timeframe ?? '']
   if (span === undefined) {
     const timeframe = `value '${parameters.timeframe}' does not have a value in the enumeration`
-    throw new Refusal(400, 'Parameter verification failed.', { errors: { timeframe } })
+    throw new PveHttpError(400, 'Parameter verification failed.', { errors: { timeframe } })
   }
   const [stepS, count] = span
   const lastS = Math.floor(wall.s(world.nowMs) / stepS) * stepS - stepS
@@ -43,21 +47,21 @@ function points(call: Call, sinceMs: number, values: (atS: number, labS: number)
   })
 }
 
-function peak(call: Call, name: string, atS: number): number {
+function consolidatedLoad(call: ApiCall, name: string, atS: number): number {
   const load = loadAt(name, atS)
   return call.parameters.cf === 'MAX' ? Math.min(1, load * 1.2) : load
 }
 
-function pressures(call: Call): Record<string, number> {
-  if (!isNine(call)) return {}
+function pressures(call: ApiCall): Record<string, number> {
+  if (!isVersion9(call)) return {}
   const kinds = ['pressurecpusome', 'pressureiosome', 'pressureiofull', 'pressurememorysome', 'pressurememoryfull']
   return Object.fromEntries(kinds.map((kind) => [kind, 0]))
 }
 
-export const nodeHistory: Answer = (call) => {
+export const nodeHistory: RouteHandler = (call) => {
   const { node } = call
-  return points(call, node.boots[0]?.startMs ?? node.bootedMs, (atS) => {
-    const cpu = peak(call, node.name, atS)
+  return rrdPoints(call, node.boots[0]?.startMs ?? node.bootedMs, (atS) => {
+    const cpu = consolidatedLoad(call, node.name, atS)
     const memused = node.memoryBytes * (0.3 + 0.3 * loadAt(`${node.name}/memory`, atS))
     return {
       cpu,
@@ -72,17 +76,17 @@ export const nodeHistory: Answer = (call) => {
       rootused: DISK_USED_BYTES,
       netin: 20_000 * loadAt(`${node.name}/in`, atS),
       netout: 20_000 * loadAt(`${node.name}/out`, atS),
-      ...(isNine(call) ? { memavailable: node.memoryBytes - memused, arcsize: 0 } : {}),
+      ...(isVersion9(call) ? { memavailable: node.memoryBytes - memused, arcsize: 0 } : {}),
       ...pressures(call),
     }
   })
 }
 
-export const guestHistory = (type: 'qemu' | 'lxc'): Answer => {
+export const guestHistory = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {
-    const { guest } = guestHere(call, type)
-    return points(call, guest.sinceMs, (atS) => ({
-      cpu: peak(call, guest.id, atS) / 2,
+    const { guest } = requireLocalGuest(call, type)
+    return rrdPoints(call, guest.sinceMs, (atS) => ({
+      cpu: consolidatedLoad(call, guest.id, atS) / 2,
       maxcpu: guest.cores,
       mem: guest.memoryBytes * (0.4 + 0.2 * loadAt(`${guest.id}/memory`, atS)),
       maxmem: guest.memoryBytes,
@@ -92,22 +96,22 @@ export const guestHistory = (type: 'qemu' | 'lxc'): Answer => {
       netout: 10_000 * loadAt(`${guest.id}/out`, atS),
       diskread: 5_000 * loadAt(`${guest.id}/read`, atS),
       diskwrite: 5_000 * loadAt(`${guest.id}/write`, atS),
-      ...(isNine(call) ? { memhost: guest.memoryBytes / 2, pressurecpufull: 0, ...pressures(call) } : {}),
+      ...(isVersion9(call) ? { memhost: guest.memoryBytes / 2, pressurecpufull: 0, ...pressures(call) } : {}),
     }))
   }
 }
 
-export const storageHistory: Answer = (call) => {
+export const storageHistory: RouteHandler = (call) => {
   const { cluster, node, parameters } = call
   const storage = cluster.storages.find(({ name }) => name === parameters.storage)
-  if (storage === undefined) throw new Refusal(500, `storage '${parameters.storage}' does not exist`)
-  return points(call, node.boots[0]?.startMs ?? 0, () => ({ total: storage.totalBytes, used: usedBytes(storage) }))
+  if (storage === undefined) throw new PveHttpError(500, `storage '${parameters.storage}' does not exist`)
+  return rrdPoints(call, node.boots[0]?.startMs ?? 0, () => ({ total: storage.totalBytes, used: usedBytes(storage) }))
 }
 
 /** This route exists since 8.3. It covers all reachable nodes, or only this node if `local-only` is set. */
-export const metricsExport: Answer = (call) => {
+export const metricsExport: RouteHandler = (call) => {
   const { world, cluster, node: viewer, wall, parameters, version } = call
-  if (version === '7.4') throw new Refusal(501, "Method 'GET /cluster/metrics/export' not implemented")
+  if (version === '7.4') throw new PveHttpError(501, "Method 'GET /cluster/metrics/export' not implemented")
   const timestamp = Math.floor(wall.s(world.nowMs) / 10) * 10
   const local = /^(1|on|yes|true)$/i.test(parameters['local-only'] ?? '')
   const gauge = (id: string, metric: string, value: number) => ({ id, metric, timestamp, type: 'gauge', value })

@@ -1,7 +1,7 @@
 import { hash } from '../../world/cluster/journal.ts'
 import type { Boot, JournalEntry } from '../../world/cluster/types.ts'
-import { type Answer, Beside, type Call } from './call.ts'
-import { Refusal } from './refusal.ts'
+import { type ApiCall, ResultWithFields, type RouteHandler } from './call.ts'
+import { PveHttpError } from './refusal.ts'
 
 type Line = { readonly entry: JournalEntry; readonly boot: Boot }
 
@@ -9,13 +9,13 @@ type Line = { readonly entry: JournalEntry; readonly boot: Boot }
  * Returns the journal lines between a start cursor and an end cursor, with `-- Reboot --` between boots. If there are
  * no new lines, it returns only a cursor. `since` and `startcursor` are mutually exclusive.
  */
-export const journal: Answer = (call) => {
+export const journal: RouteHandler = (call) => {
   const { since, until, lastentries, startcursor, endcursor } = call.parameters
   if (startcursor !== undefined && since !== undefined) {
-    throw new Refusal(500, 'cannot use startcursor together with since')
+    throw new PveHttpError(500, 'cannot use startcursor together with since')
   }
   if (lastentries !== undefined && (since !== undefined || startcursor !== undefined)) {
-    throw new Refusal(500, 'cannot use lastentries together with a range')
+    throw new PveHttpError(500, 'cannot use lastentries together with a range')
   }
   const all = linesOf(call)
   let lines = all
@@ -28,17 +28,17 @@ export const journal: Answer = (call) => {
   const [first, last] = [lines[0], lines.at(-1)]
   if (first === undefined || last === undefined) {
     const end = all.at(-1)
-    return beside(startcursor !== undefined ? [startcursor] : end === undefined ? [] : [cursor(call, end)])
+    return journalResult(startcursor !== undefined ? [startcursor] : end === undefined ? [] : [cursor(call, end)])
   }
-  return beside([cursor(call, first), ...written(call, lines), cursor(call, last)])
+  return journalResult([cursor(call, first), ...formatLines(call, lines), cursor(call, last)])
 }
 
 /** Proxmox adds a `success` field to output that it streams from another program. */
-function beside(lines: readonly string[]): Beside {
-  return new Beside(lines, { success: 1 })
+function journalResult(lines: readonly string[]): ResultWithFields {
+  return new ResultWithFields(lines, { success: 1 })
 }
 
-function linesOf({ node, world, faults }: Call): Line[] {
+function linesOf({ node, world, faults }: ApiCall): Line[] {
   const lines = node.boots.flatMap((boot) => boot.lines.map((entry) => ({ entry, boot })))
   const [first] = lines
   if (faults.journalPadding === 0 || first === undefined) return lines
@@ -47,18 +47,18 @@ function linesOf({ node, world, faults }: Call): Line[] {
   return [...Array.from({ length: faults.journalPadding }, () => ({ entry, boot: first.boot })), ...lines]
 }
 
-function written({ wall, node }: Call, lines: readonly Line[]): string[] {
+function formatLines({ wall, node }: ApiCall, lines: readonly Line[]): string[] {
   let boot = lines[0]?.boot
   return lines.flatMap((line) => {
     const { atMs, who, text } = line.entry
-    const written = `${wall.stamp(atMs, node)} ${node.name} ${who}: ${text}`
+    const written = `${wall.formatSyslog(atMs, node)} ${node.name} ${who}: ${text}`
     if (line.boot === boot) return [written]
     boot = line.boot
     return ['-- Reboot --', written]
   })
 }
 
-function cursor({ wall, node }: Call, { entry, boot }: Line): string {
+function cursor({ wall, node }: ApiCall, { entry, boot }: Line): string {
   const file = [0, 1, 2, 3].map((part) => hash(`${node.name}/journal/${part}`).toString(16).padStart(8, '0')).join('')
   const mono = Math.max(0, Math.floor((wall.ms(entry.atMs) - wall.ms(boot.startMs)) * 1000))
   const real = Math.floor(wall.ms(entry.atMs, node) * 1000)
@@ -71,7 +71,7 @@ function cursor({ wall, node }: Call, { entry, boot }: Line): string {
 
 function serialOf(given: string): number {
   const serial = /(?:^|;)i=([0-9a-f]+)(?:;|$)/.exec(given)?.[1]
-  if (serial === undefined) throw new Refusal(500, `failed to seek to cursor: ${given}`)
+  if (serial === undefined) throw new PveHttpError(500, `failed to seek to cursor: ${given}`)
   return Number.parseInt(serial, 16)
 }
 

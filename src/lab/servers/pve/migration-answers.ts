@@ -1,30 +1,30 @@
-import { lockedWords, managed } from '../../world/cluster/guests.ts'
+import { isHaManaged, lockedMessage } from '../../world/cluster/guests.ts'
 import { MIGRATION_MS } from '../../world/cluster/migration.ts'
 import { addTask } from '../../world/cluster/tasks.ts'
 import type { Guest } from '../../world/index.ts'
-import { type Answer, type Call, isNine } from './call.ts'
-import { flag } from './cluster-answers.ts'
-import { guestHere, volumeOf } from './guest-answers.ts'
-import { noQuorum, Refusal } from './refusal.ts'
+import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
+import { toFlag } from './cluster-answers.ts'
+import { requireLocalGuest, volumeOf } from './guest-answers.ts'
+import { noQuorum, PveHttpError } from './refusal.ts'
 import { upidOf } from './task-answers.ts'
 
 // These handlers follow `migrate_vm_precondition` and `migrate_vm` in qemu-server 9.2.6 and pve-container 6.1.10.
 
-export const migrationCheck = (type: 'qemu' | 'lxc'): Answer => {
+export const migrationCheck = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {
     const { cluster, node, delays, parameters } = call
-    if (type === 'lxc' && !isNine(call)) {
-      throw new Refusal(501, `Method 'GET /nodes/${node.name}/lxc/${parameters.vmid}/migrate' not implemented`)
+    if (type === 'lxc' && !isVersion9(call)) {
+      throw new PveHttpError(501, `Method 'GET /nodes/${node.name}/lxc/${parameters.vmid}/migrate' not implemented`)
     }
     if (!node.quorate) throw noQuorum(delays.lockMs)
-    const { guest } = guestHere(call, type)
-    if (guest.lock !== undefined) throw new Refusal(500, lockedWords(guest))
+    const { guest } = requireLocalGuest(call, type)
+    if (guest.lock !== undefined) throw new PveHttpError(500, lockedMessage(guest))
     const others = cluster.nodes.map(({ name }) => name).filter((name) => name !== node.name)
-    const allowed = others.filter((name) => !isNine(call) || guest.haNodes?.includes(name) !== false)
+    const allowed = others.filter((name) => !isVersion9(call) || guest.haNodes?.includes(name) !== false)
     const sid = `${type === 'qemu' ? 'vm' : 'ct'}:${guest.vmid}`
     const rule = { 'blocking-ha-resources': [{ sid, cause: 'node-affinity' }] }
     const blocked = Object.fromEntries(others.filter((name) => !allowed.includes(name)).map((name) => [name, rule]))
-    const running = flag(guest.running)
+    const running = toFlag(guest.running)
     if (type === 'lxc') return { running, 'allowed-nodes': allowed, 'not-allowed-nodes': blocked }
     return {
       running,
@@ -44,21 +44,21 @@ export const migrationCheck = (type: 'qemu' | 'lxc'): Answer => {
  * Starts a migration. Only a few errors reject the request. Most fail the task instead, and for an HA guest even the
  * task succeeds.
  */
-export const migrateGuest = (type: 'qemu' | 'lxc'): Answer => {
+export const migrateGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {
     const { world, cluster, node, parameters, delays, caller } = call
     if (parameters.target === node.name) {
-      throw new Refusal(400, 'Parameter verification failed.', { errors: { target: 'target is local node.' } })
+      throw new PveHttpError(400, 'Parameter verification failed.', { errors: { target: 'target is local node.' } })
     }
     if (!node.quorate) throw noQuorum(delays.lockMs)
     const target = cluster.nodes.find(({ name }) => name === parameters.target)
-    if (target === undefined) throw new Refusal(500, `no such cluster node '${parameters.target}'`)
-    const { guest } = guestHere(call, type)
+    if (target === undefined) throw new PveHttpError(500, `no such cluster node '${parameters.target}'`)
+    const { guest } = requireLocalGuest(call, type)
     const refusal = refusalOf(call, guest)
-    if (refusal !== undefined) throw new Refusal(500, refusal)
+    if (refusal !== undefined) throw new PveHttpError(500, refusal)
     const about = { node: node.name, id: `${guest.vmid}`, user: caller.user }
     const service = cluster.ha.services.find((one) => one.guest === guest.id)
-    if (service !== undefined && managed(cluster, guest)) {
+    if (service !== undefined && isHaManaged(cluster, guest)) {
       service.askedTo = target.name
       return upidOf(call, addTask(world, cluster, { ...about, type: 'hamigrate', forMs: 0 }))
     }
@@ -70,12 +70,12 @@ export const migrateGuest = (type: 'qemu' | 'lxc'): Answer => {
   }
 }
 
-function refusalOf({ cluster, parameters: { online, restart, target } }: Call, guest: Guest): string | undefined {
+function refusalOf({ cluster, parameters: { online, restart, target } }: ApiCall, guest: Guest): string | undefined {
   if (guest.type === 'lxc') {
     const isAllowed = !guest.running || online === '1' || restart === '1'
     return isAllowed ? undefined : `can't migrate running container without --online or --restart`
   }
-  if (guest.lock !== undefined) return lockedWords(guest)
+  if (guest.lock !== undefined) return lockedMessage(guest)
   if (!guest.running) return undefined
   if (online !== '1') return `can't migrate running VM without --online`
   const jobs = cluster.replications.filter((job) => job.guest === guest.id)
@@ -83,8 +83,8 @@ function refusalOf({ cluster, parameters: { online, restart, target } }: Call, g
   return `Cannot live-migrate replicated VM to node '${target}' - not a replication target. Use 'force' to override.`
 }
 
-function earlyFailureOf(call: Call, guest: Guest): string | undefined {
-  if (guest.lock !== undefined) return lockedWords(guest)
+function earlyFailureOf(call: ApiCall, guest: Guest): string | undefined {
+  if (guest.lock !== undefined) return lockedMessage(guest)
   if (!guest.running) return undefined
   const { online, 'with-local-disks': withDisks } = call.parameters
   if (guest.type === 'lxc') return online === '1' ? 'migration aborted' : undefined
@@ -96,6 +96,6 @@ function snapshotsOf({ snapshots }: Guest): object {
   return { referenced_in_snapshot: Object.fromEntries(snapshots.map(({ name }) => [name, 1])) }
 }
 
-function isLocal({ cluster }: Call, guest: Guest): boolean {
+function isLocal({ cluster }: ApiCall, guest: Guest): boolean {
   return cluster.storages.find(({ name }) => name === guest.storage)?.shared !== true
 }

@@ -1,25 +1,25 @@
 import { runsOf } from '../../world/cluster/replications.ts'
 import { storageActive, usedBytes } from '../../world/cluster/storage.ts'
-import { may } from './access.ts'
-import { type Answer, type Call, isNine } from './call.ts'
-import { busy, DISK_BYTES, DISK_USED_BYTES, flag, managerVersion } from './cluster-answers.ts'
-import { Refusal } from './refusal.ts'
+import { hasPrivilege } from './access.ts'
+import { type ApiCall, isVersion9, type RouteHandler } from './call.ts'
+import { cpuUsage, DISK_BYTES, DISK_USED_BYTES, managerVersion, toFlag } from './cluster-answers.ts'
+import { PveHttpError } from './refusal.ts'
 
 const GIB = 1024 ** 3
 
-export const nodeStatus: Answer = (call) => {
+export const nodeStatus: RouteHandler = (call) => {
   const { world, node, wall } = call
   const used = Math.floor(node.memoryBytes * 0.4)
-  const load = busy(call, node.name) * node.cpus
+  const load = cpuUsage(call, node.name) * node.cpus
   const free = node.memoryBytes - used - GIB
   const kernel = `#1 SMP PREEMPT_DYNAMIC PMX ${node.runningKernel}`
-  const available = isNine(call) ? { available: free + GIB } : {}
+  const available = isVersion9(call) ? { available: free + GIB } : {}
   const status = {
     uptime: wall.spanS(world.nowMs - node.bootedMs),
     pveversion: managerVersion(call),
     kversion: `Linux ${node.runningKernel} ${kernel}`,
     loadavg: [load, load * 0.9, load * 0.8].map((value) => value.toFixed(2)),
-    cpu: busy(call, node.name),
+    cpu: cpuUsage(call, node.name),
     wait: 0,
     idle: 0,
     memory: { total: node.memoryBytes, used, free, ...available },
@@ -49,27 +49,27 @@ export const nodeStatus: Answer = (call) => {
   return { ...status, 'current-kernel': release, 'boot-info': { mode: 'efi', secureboot: 0 } }
 }
 
-export const nodeStorage: Answer = (call) => {
+export const nodeStorage: RouteHandler = (call) => {
   const { cluster, caller } = call
   return cluster.storages.flatMap(({ name }) => {
-    if (!may(caller, `/storage/${name}`, 'Datastore.Audit', 'Datastore.AllocateSpace')) return []
-    return [{ storage: name, ...storageHere(call, name) }]
+    if (!hasPrivilege(caller, `/storage/${name}`, 'Datastore.Audit', 'Datastore.AllocateSpace')) return []
+    return [{ storage: name, ...localStorageStatus(call, name) }]
   })
 }
 
-export const storageStatus: Answer = (call) => storageHere(call, call.parameters.storage ?? '')
+export const storageStatus: RouteHandler = (call) => localStorageStatus(call, call.parameters.storage ?? '')
 
 /** Returns the status of a storage on this node. An inactive storage reports zero for all sizes. */
-function storageHere({ world, cluster, node }: Call, name: string) {
+function localStorageStatus({ world, cluster, node }: ApiCall, name: string) {
   const storage = cluster.storages.find((one) => one.name === name)
-  if (storage === undefined) throw new Refusal(500, `storage '${name}' does not exist`)
+  if (storage === undefined) throw new PveHttpError(500, `storage '${name}' does not exist`)
   const active = storageActive(world, storage, node)
   const used = usedBytes(storage)
   const sizes = active
     ? { total: storage.totalBytes, used, avail: storage.totalBytes - used, used_fraction: used / storage.totalBytes }
     : { total: 0, used: 0, avail: 0 }
   const { type, content, shared, disabled } = storage
-  return { type, content, shared: flag(shared), enabled: flag(!disabled), active: flag(active), ...sizes }
+  return { type, content, shared: toFlag(shared), enabled: toFlag(!disabled), active: toFlag(active), ...sizes }
 }
 
 const SERVICES = [
@@ -98,26 +98,26 @@ const SERVICES = [
   'systemd-timesyncd',
 ]
 /** These services are masked or not installed on a typical node. */
-const DEAD = ['ksmtuned', 'syslog', 'systemd-timesyncd']
+const INACTIVE_SERVICES = ['ksmtuned', 'syslog', 'systemd-timesyncd']
 
 /** Lists the node's services. As in Proxmox, the list does not include watchdog-mux. */
-export const services: Answer = () => {
+export const services: RouteHandler = () => {
   return SERVICES.map((name) => {
-    const dead = DEAD.includes(name)
+    const dead = INACTIVE_SERVICES.includes(name)
     const [state, active, unit] = dead ? ['dead', 'inactive', 'not-found'] : ['running', 'active', 'enabled']
     return { service: name, name, desc: name, state, 'active-state': active, 'unit-state': unit }
   })
 }
 
 /** Lists the node's replication jobs. This needs a cluster lock, so it fails without quorum. */
-export const nodeReplication: Answer = (call) => {
+export const nodeReplication: RouteHandler = (call) => {
   const { world, cluster, node, wall, caller, delays } = call
   if (!node.quorate) {
-    throw new Refusal(500, "cfs-lock 'file-replication_cfg' error: no quorum!", { afterMs: delays.lockMs })
+    throw new PveHttpError(500, "cfs-lock 'file-replication_cfg' error: no quorum!", { afterMs: delays.lockMs })
   }
   return cluster.replications.flatMap((job) => {
     const guest = cluster.guests.find(({ id }) => id === job.guest)
-    if (guest?.node !== node.name || !may(caller, `/vms/${guest.vmid}`, 'VM.Audit')) return []
+    if (guest?.node !== node.name || !hasPrivilege(caller, `/vms/${guest.vmid}`, 'VM.Audit')) return []
     const runs = runsOf(world, job)
     const row = {
       id: job.id,
@@ -144,19 +144,22 @@ export const nodeReplication: Answer = (call) => {
  * Schedules a job to run within a minute. Version 9 requires a privilege on the guest; earlier versions require one on
  * `/storage`.
  */
-export const replicateNow: Answer = (call) => {
+export const replicateNow: RouteHandler = (call) => {
   const { cluster, node, caller, parameters, world } = call
   const job = cluster.replications.find(({ id }) => id === parameters.id)
   const guest = cluster.guests.find(({ id }) => id === job?.guest)
   if (job === undefined || guest?.node !== node.name)
-    throw new Refusal(500, `no such replication job '${parameters.id}'`)
-  const [path, privilege] = isNine(call) ? [`/vms/${guest.vmid}`, 'VM.Replicate'] : ['/storage', 'Datastore.Allocate']
-  if (!may(caller, path, privilege)) throw new Refusal(403, `Permission check failed (${path}, ${privilege})`)
+    throw new PveHttpError(500, `no such replication job '${parameters.id}'`)
+  const [path, privilege] = isVersion9(call)
+    ? [`/vms/${guest.vmid}`, 'VM.Replicate']
+    : ['/storage', 'Datastore.Allocate']
+  if (!hasPrivilege(caller, path, privilege))
+    throw new PveHttpError(403, `Permission check failed (${path}, ${privilege})`)
   if (job.disabled !== true && job.brokenSinceMs === undefined) job.lastSyncMs = world.nowMs
   return null
 }
 
-export const clusterReplication: Answer = ({ cluster }) => {
+export const clusterReplication: RouteHandler = ({ cluster }) => {
   return cluster.replications.map(({ id, guest, target, everyMs, disabled }) => {
     const vmid = cluster.guests.find((one) => one.id === guest)?.vmid ?? 0
     const jobnum = Number(id.split('-')[1])
@@ -165,7 +168,7 @@ export const clusterReplication: Answer = ({ cluster }) => {
   })
 }
 
-export const backupJobs: Answer = ({ cluster, world, wall }) => {
+export const backupJobs: RouteHandler = ({ cluster, world, wall }) => {
   return cluster.backupJobs.map(({ id, schedule, storage, vmids, enabled }) => {
     const nextS = wall.s(world.nowMs) + 3_600
     const which = vmids === undefined ? { all: 1 } : { vmid: vmids.join(',') }
@@ -178,20 +181,20 @@ export const backupJobs: Answer = ({ cluster, world, wall }) => {
  * Lists the guests that no backup job covers. A disabled job still counts as covering its guests (pve-manager 7.4 to
  * 9.2, PVE/API2/Cluster/BackupInfo.pm).
  */
-export const notBackedUp: Answer = ({ cluster, caller }) => {
+export const notBackedUp: RouteHandler = ({ cluster, caller }) => {
   return cluster.guests
     .filter(({ vmid }) => !cluster.backupJobs.some(({ vmids }) => vmids === undefined || vmids.includes(vmid)))
-    .filter(({ vmid }) => may(caller, `/vms/${vmid}`, 'VM.Audit'))
+    .filter(({ vmid }) => hasPrivilege(caller, `/vms/${vmid}`, 'VM.Audit'))
     .map(({ vmid, name, type }) => ({ vmid, name, type }))
 }
 
-export const subscription: Answer = ({ wall, world }) => {
+export const subscription: RouteHandler = ({ wall, world }) => {
   const url = 'https://www.proxmox.com/en/proxmox-virtual-environment/pricing'
   const message = 'There is no subscription key'
   return { status: 'notfound', message, serverid: '0'.repeat(32), url, checktime: wall.s(world.nowMs) }
 }
 
-export const time: Answer = ({ wall, world, node }) => {
+export const time: RouteHandler = ({ wall, world, node }) => {
   const nowS = wall.s(world.nowMs, node)
   return { time: nowS, localtime: nowS, timezone: 'Etc/UTC' }
 }
@@ -199,8 +202,8 @@ export const time: Answer = ({ wall, world, node }) => {
 const NO_CEPH = 'binary not installed: /usr/bin/ceph-mon'
 
 /** Returns the Ceph status. Any flag causes a health warning, and `pause` is reported as `pauserd,pausewr`. */
-export const ceph: Answer = ({ cluster: { cephFlags } }) => {
-  if (cephFlags === undefined) throw new Refusal(500, NO_CEPH)
+export const ceph: RouteHandler = ({ cluster: { cephFlags } }) => {
+  if (cephFlags === undefined) throw new PveHttpError(500, NO_CEPH)
   if (cephFlags.size === 0) return { health: { status: 'HEALTH_OK', checks: {} } }
   const flags = [...cephFlags].map((flag) => (flag === 'pause' ? 'pauserd,pausewr' : flag)).join(',')
   const summary = { message: `${flags} flag(s) set`, count: cephFlags.size }
@@ -208,8 +211,8 @@ export const ceph: Answer = ({ cluster: { cephFlags } }) => {
   return { health: { status: 'HEALTH_WARN', checks } }
 }
 
-export const setCephFlag: Answer = ({ cluster: { cephFlags }, parameters }) => {
-  if (cephFlags === undefined) throw new Refusal(500, NO_CEPH)
+export const setCephFlag: RouteHandler = ({ cluster: { cephFlags }, parameters }) => {
+  if (cephFlags === undefined) throw new PveHttpError(500, NO_CEPH)
   const { flag: name = '', value = '' } = parameters
   if (/^(1|on|yes|true)$/i.test(value)) cephFlags.add(name)
   else cephFlags.delete(name)

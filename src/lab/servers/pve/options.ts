@@ -51,12 +51,12 @@ export type PveDelays = {
   /** The timeout for locking the cluster file system without quorum. */
   readonly lockMs: number
 }
-export const USUAL_DELAYS: PveDelays = { refusedLoginMs: 3_000, unreachableMs: 3_000, lockMs: 10_000 }
+export const DEFAULT_PVE_DELAYS: PveDelays = { refusedLoginMs: 3_000, unreachableMs: 3_000, lockMs: 10_000 }
 
-const EVERYTHING: Grants = { '/': ALL_PRIVILEGES }
+const FULL_GRANTS: Grants = { '/': ALL_PRIVILEGES }
 export const LAB_TOKENS: Readonly<Record<string, ApiToken>> = {
-  [LAB_API_TOKEN.id]: { secret: LAB_API_TOKEN.secret, grants: EVERYTHING },
+  [LAB_API_TOKEN.id]: { secret: LAB_API_TOKEN.secret, grants: FULL_GRANTS },
 }
 export const LAB_USERS: Readonly<Record<string, ApiUser>> = {
-  [LAB_API_USER.name]: { password: LAB_API_USER.password, grants: EVERYTHING },
+  [LAB_API_USER.name]: { password: LAB_API_USER.password, grants: FULL_GRANTS },
 }

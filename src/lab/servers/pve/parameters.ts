@@ -1,6 +1,6 @@
 import type { ProxmoxVersion } from '../../world/index.ts'
 import schema from './api-schema.json' with { type: 'json' }
-import { Refusal } from './refusal.ts'
+import { PveHttpError } from './refusal.ts'
 
 type Property = {
   readonly type?: string
@@ -47,16 +47,16 @@ export function checkParameters(path: string, method: Method, given: Parameters,
     const trouble =
       property === undefined || unknown.includes(name)
         ? 'property is not defined in schema and the schema does not allow additional properties'
-        : troubleOf(property, value)
+        : validationErrorOf(property, value)
     if (trouble !== undefined) errors[name] = trouble
   }
   for (const [name, { optional }] of Object.entries(method.parameters)) {
     if (optional !== 1 && !Object.hasOwn(given, name)) errors[name] = 'property is missing and it is not optional'
   }
-  if (Object.keys(errors).length > 0) throw new Refusal(400, 'Parameter verification failed.', { errors })
+  if (Object.keys(errors).length > 0) throw new PveHttpError(400, 'Parameter verification failed.', { errors })
 }
 
-function troubleOf(property: Property, value: string): string | undefined {
+function validationErrorOf(property: Property, value: string): string | undefined {
   const { type, minimum, maximum, maxLength } = property
   if (type === 'integer' || type === 'number') {
     const shape = type === 'integer' ? /^[+-]?\d+$/ : /^[+-]?\d+(\.\d+)?$/

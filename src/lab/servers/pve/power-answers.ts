@@ -1,15 +1,15 @@
 import { startGuest as start, stopGuest as stop } from '../../world/cluster/act-on-guest.ts'
-import { lockedWords, managed, START_MS, startTrouble } from '../../world/cluster/guests.ts'
+import { isHaManaged, lockedMessage, START_MS, startErrorOf } from '../../world/cluster/guests.ts'
 import { addTask } from '../../world/cluster/tasks.ts'
 import type { Task } from '../../world/cluster/types.ts'
 import { act } from '../../world/index.ts'
-import { may } from './access.ts'
-import { Afterwards, type Answer, type Call } from './call.ts'
-import { guestHere } from './guest-answers.ts'
-import { noQuorum, Refusal } from './refusal.ts'
+import { hasPrivilege } from './access.ts'
+import { type ApiCall, ResultWithEffect, type RouteHandler } from './call.ts'
+import { requireLocalGuest } from './guest-answers.ts'
+import { noQuorum, PveHttpError } from './refusal.ts'
 import { upidOf } from './task-answers.ts'
 
-export function begin(call: Call, type: string, id: string, forMs: number, endsAs = 'OK'): string {
+export function startTask(call: ApiCall, type: string, id: string, forMs: number, endsAs = 'OK'): string {
   const { world, cluster, node, caller } = call
   const user = caller.tokenId === undefined ? caller.user : `${caller.user}!${caller.tokenId}`
   const task: Task = addTask(world, cluster, { node: node.name, type, id, user, forMs, endsAs })
@@ -17,30 +17,30 @@ export function begin(call: Call, type: string, id: string, forMs: number, endsA
 }
 
 /** Reboots or shuts down the node. It returns null rather than a UPID, so the caller never learns the outcome. */
-export const nodePower: Answer = ({ world, node, parameters }) => {
+export const nodePower: RouteHandler = ({ world, node, parameters }) => {
   const kind = parameters.command === 'reboot' ? 'reboot' : 'shutdown'
-  return new Afterwards(null, () => act(world, { kind, host: node.name }))
+  return new ResultWithEffect(null, () => act(world, { kind, host: node.name }))
 }
 
 /** Starts a task and returns its UPID immediately. Only the task's status shows whether the guest started. */
-export const startGuest = (type: 'qemu' | 'lxc'): Answer => {
+export const startGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {
     const { world, cluster, node, delays } = call
-    const view = guestHere(call, type)
+    const view = requireLocalGuest(call, type)
     const { guest } = view
     if (!node.quorate) throw noQuorum(delays.lockMs)
-    if (guest.template) throw new Refusal(500, `you can't start a vm if it's a template`)
+    if (guest.template) throw new PveHttpError(500, `you can't start a vm if it's a template`)
     const word = type === 'qemu' ? 'qmstart' : 'vzstart'
-    if (managed(cluster, guest)) {
+    if (isHaManaged(cluster, guest)) {
       const service = cluster.ha.services.find((one) => one.guest === guest.id)
       if (service?.state === 'stopped') Object.assign(service, { requested: 'started', state: 'started' })
-      return begin(call, 'hastart', `${guest.vmid}`, 0)
+      return startTask(call, 'hastart', `${guest.vmid}`, 0)
     }
-    if (guest.running) return begin(call, word, `${guest.vmid}`, 0, `VM ${guest.vmid} already running`)
-    const trouble = startTrouble(world, cluster, node, guest)
-    if (trouble !== undefined) return begin(call, word, `${guest.vmid}`, 0, trouble)
+    if (guest.running) return startTask(call, word, `${guest.vmid}`, 0, `VM ${guest.vmid} already running`)
+    const trouble = startErrorOf(world, cluster, node, guest)
+    if (trouble !== undefined) return startTask(call, word, `${guest.vmid}`, 0, trouble)
     start(world, cluster, guest)
-    return begin(call, word, `${guest.vmid}`, START_MS)
+    return startTask(call, word, `${guest.vmid}`, START_MS)
   }
 }
 
@@ -48,30 +48,31 @@ export const startGuest = (type: 'qemu' | 'lxc'): Answer => {
  * Stops a guest. For an HA guest, the task only sends a request to HA and succeeds immediately (`hastop` in
  * PVE/API2/Qemu.pm). A locked guest is not stopped, even with `forceStop`.
  */
-export const stopGuest = (type: 'qemu' | 'lxc', how: 'shutdown' | 'stop'): Answer => {
+export const stopGuest = (type: 'qemu' | 'lxc', how: 'shutdown' | 'stop'): RouteHandler => {
   return (call) => {
     const { world, cluster, node, delays } = call
-    const { guest } = guestHere(call, type)
+    const { guest } = requireLocalGuest(call, type)
     if (!node.quorate) throw noQuorum(delays.lockMs)
     const word = `${type === 'qemu' ? 'qm' : 'vz'}${how}`
-    if (managed(cluster, guest)) {
+    if (isHaManaged(cluster, guest)) {
       const service = cluster.ha.services.find((one) => one.guest === guest.id)
       if (service !== undefined) service.requested = 'stopped'
-      return begin(call, 'hastop', `${guest.vmid}`, 0)
+      return startTask(call, 'hastop', `${guest.vmid}`, 0)
     }
-    if (guest.running && guest.lock !== undefined) return begin(call, word, `${guest.vmid}`, 0, lockedWords(guest))
-    if (!guest.running) return begin(call, word, `${guest.vmid}`, 0, `VM ${guest.vmid} not running`)
+    if (guest.running && guest.lock !== undefined)
+      return startTask(call, word, `${guest.vmid}`, 0, lockedMessage(guest))
+    if (!guest.running) return startTask(call, word, `${guest.vmid}`, 0, `VM ${guest.vmid} not running`)
     stop(world, cluster, guest)
-    return begin(call, word, `${guest.vmid}`, 0)
+    return startTask(call, word, `${guest.vmid}`, 0)
   }
 }
 
 /** Starts or stops all guests of a node. This requires VM.PowerMgmt on each guest or on `/`. */
-export const allGuests = (how: 'startall' | 'stopall'): Answer => {
+export const bulkGuestAction = (how: 'startall' | 'stopall'): RouteHandler => {
   return (call) => {
     const { world, cluster, node, caller, parameters, delays } = call
-    if (!may(caller, '/', 'VM.PowerMgmt') && parameters.vms === undefined) {
-      throw new Refusal(403, 'Permission check failed (/, VM.PowerMgmt)')
+    if (!hasPrivilege(caller, '/', 'VM.PowerMgmt') && parameters.vms === undefined) {
+      throw new PveHttpError(403, 'Permission check failed (/, VM.PowerMgmt)')
     }
     if (!node.quorate) throw noQuorum(delays.lockMs)
     const vms = parameters.vms?.split(/[,; ]+/)
@@ -80,22 +81,22 @@ export const allGuests = (how: 'startall' | 'stopall'): Answer => {
       if (how === 'stopall' && guest.running && guest.lock === undefined) stop(world, cluster, guest)
       if (how === 'startall' && !guest.running && (guest.onboot || vms !== undefined)) start(world, cluster, guest)
     }
-    return begin(call, how, '', START_MS)
+    return startTask(call, how, '', START_MS)
   }
 }
 
 /** Returns the node's configuration, which is an empty object if nothing is set. */
-export const nodeConfig: Answer = ({ node: { wakeAddress } }) =>
+export const nodeConfig: RouteHandler = ({ node: { wakeAddress } }) =>
   wakeAddress === undefined ? {} : { wakeonlan: wakeAddress }
 
 /** The node that receives the request sends the magic packet to the target (PVE/API2/Nodes.pm of pve-manager 9.2). */
-export const wakeOnLan: Answer = ({ world, cluster, node, parameters }) => {
+export const wakeOnLan: RouteHandler = ({ world, cluster, node, parameters }) => {
   const name = parameters.node ?? ''
-  if (name === node.name) throw new Refusal(500, `'${name}' is local node, cannot wake my self!`)
+  if (name === node.name) throw new PveHttpError(500, `'${name}' is local node, cannot wake my self!`)
   const address = cluster.nodes.find((each) => each.name === name)?.wakeAddress
-  if (address === undefined) throw new Refusal(500, `No wake on LAN MAC address defined for '${name}'!`)
+  if (address === undefined) throw new PveHttpError(500, `No wake on LAN MAC address defined for '${name}'!`)
   const host = world.hosts.find((each) => each.name === name)
-  return new Afterwards(address, () => {
+  return new ResultWithEffect(address, () => {
     if (host?.state === 'off') act(world, { kind: 'press-power-button', host: name })
   })
 }

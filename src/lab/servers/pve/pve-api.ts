@@ -1,25 +1,25 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { setTimeout } from 'node:timers/promises'
-import { hears } from '../../world/cluster/membership.ts'
-import { touchClusters } from '../../world/cluster/touch.ts'
+import { receivesFrom } from '../../world/cluster/membership.ts'
+import { scheduleClusterSteps } from '../../world/cluster/touch.ts'
 import { type ClusterNode, findNode, type World } from '../../world/index.ts'
-import { Access, checkPermission } from './access.ts'
-import { Afterwards, type Call } from './call.ts'
+import { checkPermission, PveAuthenticator } from './access.ts'
+import { type ApiCall, ResultWithEffect } from './call.ts'
 import { NO_PVE_FAULTS, type PveFaults } from './faults.ts'
-import { type PveDelays, type PveOptions, USUAL_DELAYS } from './options.ts'
+import { DEFAULT_PVE_DELAYS, type PveDelays, type PveOptions } from './options.ts'
 import { checkParameters, type Parameters, SCHEMA } from './parameters.ts'
-import { Refusal } from './refusal.ts'
+import { PveHttpError } from './refusal.ts'
 import { type Route, routeOf } from './routes.ts'
-import type { Wall } from './wall.ts'
-import { garble, type Reply, readParameters, refusalOf, replyOf, send } from './wire.ts'
+import type { NodeWallClock } from './wall.ts'
+import { errorReplyOf, type Reply, readParameters, replyOf, send, sendMalformed } from './wire.ts'
 
 const ROOT = '/api2/json'
 const MAX_RECORDED = 2_000
 
 /** The API's access to the lab. */
-export type PveSite = {
+export type PveEnvironment = {
   readonly world: World
-  readonly wall: Wall
+  readonly wall: NodeWallClock
   readonly catchUp: () => void
   /** Called after a request has changed the simulated world. */
   readonly changed: () => void
@@ -32,24 +32,24 @@ export type RecordedCall = {
   readonly status: number
 }
 
-type Outcome = { readonly reply: Reply; readonly isJournal: boolean; readonly run?: () => void }
+type PreparedReply = { readonly reply: Reply; readonly isJournal: boolean; readonly run?: () => void }
 
 /**
  * Emulates the Proxmox API of every node in the lab. Each node responds from its own view of the cluster, and proxies
  * requests that concern other nodes.
  */
 export class PveApi {
-  readonly #site: PveSite
+  readonly #site: PveEnvironment
   readonly #delays: PveDelays
-  readonly #access: Access
+  readonly #access: PveAuthenticator
   readonly #faults = new Map<string, PveFaults>()
   readonly #ended = new AbortController()
   readonly #record: RecordedCall[] = []
 
-  constructor(site: PveSite, options: PveOptions) {
+  constructor(site: PveEnvironment, options: PveOptions) {
     this.#site = site
-    this.#delays = { ...USUAL_DELAYS, ...options.delays }
-    this.#access = new Access(options, this.#delays, () => site.wall.s(site.world.nowMs))
+    this.#delays = { ...DEFAULT_PVE_DELAYS, ...options.delays }
+    this.#access = new PveAuthenticator(options, this.#delays, () => site.wall.s(site.world.nowMs))
   }
 
   /** Replaces the faults of a node's API. Pass `{}` to clear them. */
@@ -78,23 +78,29 @@ export class PveApi {
     if (run !== undefined) response.once('close', run)
     if (hit && faults.slowMs > 0) await this.#wait(faults.slowMs)
     if (this.#ended.signal.aborted || response.destroyed || !answers()) return
-    this.#remember({ node: host, verb: request.method ?? '', path, status: reply.status })
+    this.#recordCall({ node: host, verb: request.method ?? '', path, status: reply.status })
     if (!hit || faults.answers === 'as-usual' || faults.answers === 'unauthorized') {
       const clockMs = this.#site.wall.ms(this.#site.world.nowMs, findNode(this.#site.world, host)?.node)
       send(request, response, reply, { packed: isJournal && reply.status === 200, clockMs })
     } else if (faults.answers !== 'silent') {
-      garble(response, faults.answers, reply)
+      sendMalformed(response, faults.answers, reply)
     }
   }
 
-  async #replyTo(host: string, request: IncomingMessage, url: URL, path: string, faults: PveFaults): Promise<Outcome> {
+  async #replyTo(
+    host: string,
+    request: IncomingMessage,
+    url: URL,
+    path: string,
+    faults: PveFaults,
+  ): Promise<PreparedReply> {
     try {
-      if (!url.pathname.startsWith(`${ROOT}/`)) throw new Refusal(501, `no such file '${url.pathname}'`)
+      if (!url.pathname.startsWith(`${ROOT}/`)) throw new PveHttpError(501, `no such file '${url.pathname}'`)
       const found = findNode(this.#site.world, host)
-      if (found === undefined) throw new Refusal(401, 'No ticket')
+      if (found === undefined) throw new PveHttpError(401, 'No ticket')
       const given = await readParameters(request, url)
       const writes = request.method !== 'GET'
-      if (faults.answers === 'unauthorized') throw new Refusal(401, 'permission denied - invalid PVE ticket')
+      if (faults.answers === 'unauthorized') throw new PveHttpError(401, 'permission denied - invalid PVE ticket')
       if (path === '/access/ticket') return { reply: replyOf(this.#ticket(request, given), false), isJournal: false }
       const caller = this.#access.caller(request.headers, writes)
       if (path === '/access/permissions') {
@@ -105,7 +111,7 @@ export class PveApi {
         return { reply: replyOf(Object.fromEntries(grants), false), isJournal: false }
       }
       const route = routeOf(request.method, path)
-      if (route === undefined) throw new Refusal(501, `Method '${request.method} ${path}' not implemented`)
+      if (route === undefined) throw new PveHttpError(501, `Method '${request.method} ${path}' not implemented`)
       const version = faults.version ?? found.cluster.version
       const parameters = { ...given, ...decoded(route.inPath) }
       checkPermission(permissionOf(route, version), parameters, caller)
@@ -113,29 +119,29 @@ export class PveApi {
       checkParameters(route.path, route.method, parameters, version)
       const { world, wall } = this.#site
       const { cluster } = found
-      const call: Call = { world, cluster, node, wall, version, parameters, caller, delays: this.#delays, faults }
+      const call: ApiCall = { world, cluster, node, wall, version, parameters, caller, delays: this.#delays, faults }
       const answer = route.answer(call)
-      if (writes) this.#follow()
+      if (writes) this.#applyWrites()
       const isJournal = route.path.endsWith('/journal')
-      if (!(answer instanceof Afterwards)) return { reply: replyOf(answer, isJournal), isJournal }
-      return { reply: replyOf(answer.data, false), isJournal, run: () => this.#afterwards(answer) }
+      if (!(answer instanceof ResultWithEffect)) return { reply: replyOf(answer, isJournal), isJournal }
+      return { reply: replyOf(answer.data, false), isJournal, run: () => this.#runDeferredEffect(answer) }
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error
+      if (!(error instanceof PveHttpError)) throw error
       if (error.afterMs > 0) await this.#wait(error.afterMs)
-      return { reply: refusalOf(error), isJournal: false }
+      return { reply: errorReplyOf(error), isJournal: false }
     }
   }
 
-  #afterwards(answer: Afterwards): void {
+  #runDeferredEffect(answer: ResultWithEffect): void {
     if (this.#ended.signal.aborted) return
     this.#site.catchUp()
     answer.run()
-    this.#follow()
+    this.#applyWrites()
   }
 
   /** Applies the immediate effects of a write before the response is sent. */
-  #follow(): void {
-    touchClusters(this.#site.world)
+  #applyWrites(): void {
+    scheduleClusterSteps(this.#site.world)
     this.#site.catchUp()
     this.#site.changed()
   }
@@ -158,14 +164,14 @@ export class PveApi {
     const mine = findNode(this.#site.world, asked.name)
     if (found === undefined || found.cluster !== mine?.cluster) {
       const why = `failed to get address info for: ${name}: Name or service not known`
-      throw new Refusal(500, `hostname lookup '${name}' failed - ${why}`)
+      throw new PveHttpError(500, `hostname lookup '${name}' failed - ${why}`)
     }
     // The magic packet is sent by the node that received the request.
     if (route.path === '/nodes/{node}/wakeonlan') return asked
     // Every node stores the RRD data of all nodes, so such routes work even if the target is unreachable.
     if (route.method.proxyto !== 'node') return found.node
-    if (!hears(found.cluster, asked, found.node) || !hears(found.cluster, found.node, asked)) {
-      throw new Refusal(595, 'No route to host', { afterMs: this.#delays.unreachableMs })
+    if (!receivesFrom(found.cluster, asked, found.node) || !receivesFrom(found.cluster, found.node, asked)) {
+      throw new PveHttpError(595, 'No route to host', { afterMs: this.#delays.unreachableMs })
     }
     return found.node
   }
@@ -174,7 +180,7 @@ export class PveApi {
     await setTimeout(ms, undefined, { signal: this.#ended.signal }).catch(() => {})
   }
 
-  #remember(call: RecordedCall): void {
+  #recordCall(call: RecordedCall): void {
     this.#record.push(call)
     if (this.#record.length > MAX_RECORDED) this.#record.shift()
   }
@@ -191,6 +197,6 @@ function decoded(inPath: Readonly<Record<string, string>>): Record<string, strin
   try {
     return Object.fromEntries(Object.entries(inPath).map(([name, value]) => [name, decodeURIComponent(value)]))
   } catch {
-    throw new Refusal(400, 'invalid path')
+    throw new PveHttpError(400, 'invalid path')
   }
 }

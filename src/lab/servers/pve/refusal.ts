@@ -1,5 +1,5 @@
 /** An error response. Its text is used as both the HTTP reason phrase and the message. */
-export class Refusal extends Error {
+export class PveHttpError extends Error {
   override name = 'Refusal'
   readonly status: number
   readonly errors: Readonly<Record<string, string>> | undefined
@@ -15,6 +15,6 @@ export class Refusal extends Error {
 }
 
 /** Returns the error that the cluster file system gives for a write without quorum. */
-export function noQuorum(afterMs: number): Refusal {
-  return new Refusal(500, "unable to open file '/etc/pve/local/lock': Permission denied", { afterMs })
+export function noQuorum(afterMs: number): PveHttpError {
+  return new PveHttpError(500, "unable to open file '/etc/pve/local/lock': Permission denied", { afterMs })
 }

@@ -1,43 +1,45 @@
 import { isStaleAvailable, storageActive, usedBytes } from '../../world/cluster/storage.ts'
 import { guestSeenBy, haSeenBy, viewOf } from '../../world/cluster/view.ts'
-import { may } from './access.ts'
-import type { Answer, Call } from './call.ts'
-import { flag, nodeRow } from './cluster-answers.ts'
+import { hasPrivilege } from './access.ts'
+import type { ApiCall, RouteHandler } from './call.ts'
+import { nodeRow, toFlag } from './cluster-answers.ts'
 import { guestRow } from './guest-answers.ts'
 
 /** Lists all resources that the caller may see. An isolated node keeps reporting the last state that it received. */
-export const resources: Answer = (call) => {
+export const resources: RouteHandler = (call) => {
   const { type } = call.parameters
   const wants = (kind: string) => type === undefined || type === kind
   return [
     ...(wants('vm') ? guests(call) : []),
-    ...(wants('node') ? call.cluster.nodes.map(({ name }) => seenNode(call, name)) : []),
+    ...(wants('node') ? call.cluster.nodes.map(({ name }) => visibleNodeRow(call, name)) : []),
     ...(wants('storage') ? storages(call) : []),
     ...(wants('sdn') ? networks(call) : []),
   ]
 }
 
-function guests(call: Call): object[] {
+function guests(call: ApiCall): object[] {
   const { world, cluster, node, caller } = call
   const { services } = haSeenBy(world, cluster, node)
   return cluster.guests.flatMap((guest) =>
-    may(caller, `/vms/${guest.vmid}`, 'VM.Audit') ? [guestRow(call, guestSeenBy(world, node, guest), services)] : [],
+    hasPrivilege(caller, `/vms/${guest.vmid}`, 'VM.Audit')
+      ? [guestRow(call, guestSeenBy(world, node, guest), services)]
+      : [],
   )
 }
 
-function seenNode(call: Call, name: string): object {
+function visibleNodeRow(call: ApiCall, name: string): object {
   const row = nodeRow(call, name)
-  if (may(call.caller, `/nodes/${name}`, 'Sys.Audit')) return row
+  if (hasPrivilege(call.caller, `/nodes/${name}`, 'Sys.Audit')) return row
   const { type, id, node, status } = row
   return { type, id, node, status }
 }
 
-function storages(call: Call): object[] {
+function storages(call: ApiCall): object[] {
   const { world, cluster, node: viewer, caller } = call
   const { members } = viewOf(world, cluster, viewer)
   return cluster.storages.flatMap((storage) => {
     if (storage.disabled) return []
-    if (!may(caller, `/storage/${storage.name}`, 'Datastore.Audit', 'Datastore.AllocateSpace')) return []
+    if (!hasPrivilege(caller, `/storage/${storage.name}`, 'Datastore.Audit', 'Datastore.AllocateSpace')) return []
     return cluster.nodes.map((node) => {
       const known = members.includes(node.name)
       const active = storageActive(world, storage, node) || isStaleAvailable(world, storage, node)
@@ -48,7 +50,7 @@ function storages(call: Call): object[] {
         node: node.name,
         // For an offline node, this is the last status that it reported.
         status: !known || active ? 'available' : 'unknown',
-        shared: flag(storage.shared),
+        shared: toFlag(storage.shared),
         plugintype: storage.type,
         content: storage.content,
       }
@@ -57,7 +59,7 @@ function storages(call: Call): object[] {
   })
 }
 
-function networks({ cluster }: Call): object[] {
+function networks({ cluster }: ApiCall): object[] {
   return cluster.nodes.map(({ name }) => ({
     type: 'network',
     'network-type': 'zone',

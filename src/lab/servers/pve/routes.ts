@@ -1,5 +1,5 @@
 import { agentExec, agentExecStatus, agentFileRead, agentOsInfo, agentPing } from './agent-answers.ts'
-import type { Answer } from './call.ts'
+import type { RouteHandler } from './call.ts'
 import { clusterStatus, configNodes, configQdevice, nodes, options, version } from './cluster-answers.ts'
 import { agentInterfaces, containerInterfaces, guestConfig, guestStatus, guestsOn } from './guest-answers.ts'
 import { arm, disarm, haCurrent, haGroups, haResources, haRules, managerStatus, setHaResource } from './ha-answers.ts'
@@ -22,14 +22,14 @@ import {
   time,
 } from './node-answers.ts'
 import { type Method, SCHEMA } from './parameters.ts'
-import { allGuests, nodeConfig, nodePower, startGuest, stopGuest, wakeOnLan } from './power-answers.ts'
+import { bulkGuestAction, nodeConfig, nodePower, startGuest, stopGuest, wakeOnLan } from './power-answers.ts'
 import { resources } from './resource-answers.ts'
 import { deleteSnapshot, listSnapshots, rollBack, storageContent, takeSnapshot } from './snapshot-answers.ts'
 import { clusterLog, clusterTasks, nodeTasks, taskLog, taskStatus } from './task-answers.ts'
 import { certificates, updates, versions } from './update-answers.ts'
 import { pendingConfig, resetVm, setConfig } from './vm-answers.ts'
 
-const GET: Readonly<Record<string, Answer>> = {
+const GET: Readonly<Record<string, RouteHandler>> = {
   '/version': version,
   '/cluster/status': clusterStatus,
   '/cluster/resources': resources,
@@ -90,7 +90,7 @@ const GET: Readonly<Record<string, Answer>> = {
   '/nodes/{node}/ceph/status': ceph,
 }
 
-const POST: Readonly<Record<string, Answer>> = {
+const POST: Readonly<Record<string, RouteHandler>> = {
   '/cluster/ha/status/disarm-ha': disarm,
   '/cluster/ha/status/arm-ha': arm,
   '/nodes/{node}/status': nodePower,
@@ -105,8 +105,8 @@ const POST: Readonly<Record<string, Answer>> = {
   '/nodes/{node}/qemu/{vmid}/status/reset': resetVm,
   '/nodes/{node}/qemu/{vmid}/agent/ping': agentPing,
   '/nodes/{node}/qemu/{vmid}/agent/exec': agentExec,
-  '/nodes/{node}/stopall': allGuests('stopall'),
-  '/nodes/{node}/startall': allGuests('startall'),
+  '/nodes/{node}/stopall': bulkGuestAction('stopall'),
+  '/nodes/{node}/startall': bulkGuestAction('startall'),
   '/nodes/{node}/qemu/{vmid}/snapshot': takeSnapshot('qemu'),
   '/nodes/{node}/lxc/{vmid}/snapshot': takeSnapshot('lxc'),
   '/nodes/{node}/qemu/{vmid}/snapshot/{snapname}/rollback': rollBack('qemu'),
@@ -115,13 +115,13 @@ const POST: Readonly<Record<string, Answer>> = {
   '/nodes/{node}/replication/{id}/schedule_now': replicateNow,
 }
 
-const PUT: Readonly<Record<string, Answer>> = {
+const PUT: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/qemu/{vmid}/config': setConfig,
   '/cluster/ceph/flags/{flag}': setCephFlag,
   '/cluster/ha/resources/{sid}': setHaResource,
 }
 
-const DELETE: Readonly<Record<string, Answer>> = {
+const DELETE: Readonly<Record<string, RouteHandler>> = {
   '/nodes/{node}/qemu/{vmid}/snapshot/{snapname}': deleteSnapshot('qemu'),
   '/nodes/{node}/lxc/{vmid}/snapshot/{snapname}': deleteSnapshot('lxc'),
 }
@@ -129,7 +129,7 @@ const DELETE: Readonly<Record<string, Answer>> = {
 export type Route = {
   readonly path: string
   readonly method: Method
-  readonly answer: Answer
+  readonly answer: RouteHandler
   /** The parameters that were extracted from the path. */
   readonly inPath: Readonly<Record<string, string>>
 }

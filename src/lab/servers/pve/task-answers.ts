@@ -1,10 +1,10 @@
 import type { Task } from '../../world/cluster/types.ts'
-import { may } from './access.ts'
-import { type Answer, Beside, type Call } from './call.ts'
-import { Refusal } from './refusal.ts'
+import { hasPrivilege } from './access.ts'
+import { type ApiCall, ResultWithFields, type RouteHandler } from './call.ts'
+import { PveHttpError } from './refusal.ts'
 
 /** Returns a task's UPID, such as `UPID:pve3:000000A5:0004C75B:6B0094B1:qmstart:103:root@pam:`. */
-export function upidOf({ wall }: Call, task: Task): string {
+export function upidOf({ wall }: ApiCall, task: Task): string {
   const start = wall.s(task.startMs)
   const parts = [pid(task), pstart(task), start].map((part) => part.toString(16).toUpperCase().padStart(8, '0'))
   return `UPID:${task.node}:${parts.join(':')}:${task.type}:${task.id}:${task.user}:`
@@ -22,13 +22,15 @@ function pstart(task: Task): number {
  * Each node lists its running tasks, and then its newest finished ones up to this total (pve-common,
  * PVE/RESTEnvironment.pm).
  */
-const LISTED = 25
+const MAX_LISTED_TASKS = 25
 
-function listed({ cluster }: Call): readonly Task[] {
+function recentTasks({ cluster }: ApiCall): readonly Task[] {
   return cluster.nodes.flatMap(({ name }) => {
     const own = cluster.tasks.filter(({ node }) => node === name).toReversed()
     const running = own.filter(({ endMs }) => endMs === undefined)
-    const ended = own.filter(({ endMs }) => endMs !== undefined).slice(0, Math.max(0, LISTED - running.length))
+    const ended = own
+      .filter(({ endMs }) => endMs !== undefined)
+      .slice(0, Math.max(0, MAX_LISTED_TASKS - running.length))
     return [...running, ...ended]
   })
 }
@@ -37,9 +39,9 @@ function listed({ cluster }: Call): readonly Task[] {
  * Lists the tasks of all nodes as known to this node. A task that was running when its node was lost still appears to
  * run.
  */
-export const clusterTasks: Answer = (call) => {
+export const clusterTasks: RouteHandler = (call) => {
   const { node: viewer } = call
-  return listed(call).flatMap((task) => {
+  return recentTasks(call).flatMap((task) => {
     if (!visible(call, task)) return []
     const peer = viewer.peers[task.node]
     const untilMs = task.node === viewer.name || peer?.member === true ? Number.POSITIVE_INFINITY : (peer?.lostMs ?? 0)
@@ -49,11 +51,11 @@ export const clusterTasks: Answer = (call) => {
   })
 }
 
-function visible({ caller }: Call, task: Task): boolean {
-  return task.user === caller.user || may(caller, `/nodes/${task.node}`, 'Sys.Audit')
+function visible({ caller }: ApiCall, task: Task): boolean {
+  return task.user === caller.user || hasPrivilege(caller, `/nodes/${task.node}`, 'Sys.Audit')
 }
 
-function rowOf(call: Call, task: Task, untilMs = Number.POSITIVE_INFINITY) {
+function rowOf(call: ApiCall, task: Task, untilMs = Number.POSITIVE_INFINITY) {
   const { wall } = call
   const [user, tokenid] = task.user.split('!')
   const row = {
@@ -71,7 +73,7 @@ function rowOf(call: Call, task: Task, untilMs = Number.POSITIVE_INFINITY) {
   return { ...row, endtime: wall.s(task.endMs), status: task.status }
 }
 
-export const nodeTasks: Answer = (call) => {
+export const nodeTasks: RouteHandler = (call) => {
   const { cluster, node, parameters, wall } = call
   const { source = 'archive', since, until, typefilter, userfilter, vmid, statusfilter } = parameters
   const start = Number(parameters.start ?? 0)
@@ -90,7 +92,7 @@ export const nodeTasks: Answer = (call) => {
     return statusfilter === undefined || statusfilter.split(/[,; ]+/).includes(kindOf(task))
   })
   const page = rows.slice(start, start + limit).map((task) => rowOf(call, task))
-  return new Beside(page, { total: rows.length })
+  return new ResultWithFields(page, { total: rows.length })
 }
 
 function kindOf({ status }: Task): string {
@@ -98,17 +100,17 @@ function kindOf({ status }: Task): string {
   return status === 'OK' ? 'ok' : status.startsWith('WARNINGS: ') ? 'warning' : 'error'
 }
 
-export const taskStatus: Answer = (call) => {
+export const taskStatus: RouteHandler = (call) => {
   const { cluster, node, parameters } = call
   const task = cluster.tasks.find((one) => upidOf(call, one) === parameters.upid)
-  if (task === undefined || task.node !== node.name) throw new Refusal(500, 'no such task')
+  if (task === undefined || task.node !== node.name) throw new PveHttpError(500, 'no such task')
   const { endtime: _end, status, ...row } = { endtime: 0, status: undefined, ...rowOf(call, task) }
   if (task.endMs === undefined) return { ...row, status: 'running' }
   return { ...row, status: 'stopped', exitstatus: status }
 }
 
 /** Returns a task's log. Once the task has ended, the last line gives its exit status. */
-export const taskLog: Answer = (call) => {
+export const taskLog: RouteHandler = (call) => {
   const { cluster, parameters } = call
   const task = cluster.tasks.find((one) => upidOf(call, one) === parameters.upid)
   if (task === undefined) return [{ n: 1, t: 'unable to open file - No such file or directory' }]
@@ -121,7 +123,7 @@ export const taskLog: Answer = (call) => {
   return all.map((t, index) => ({ n: index + 1, t })).slice(start, limit === 0 ? undefined : start + limit)
 }
 
-export const clusterLog: Answer = (call) => {
+export const clusterLog: RouteHandler = (call) => {
   const { cluster, node, wall, parameters } = call
   const entries = cluster.tasks.flatMap((task) => {
     const tag = task.user === 'root@pam' ? 'pve-ha-lrm' : 'pvedaemon'

@@ -5,7 +5,7 @@ import { LAB_CERTIFICATE } from '../certificate.ts'
 import type { Lab } from '../lab.ts'
 import { LAB_API_TOKEN } from './options.ts'
 
-export type Heard = {
+export type ApiResponse = {
   readonly status: number
   readonly phrase: string
   readonly headers: IncomingHttpHeaders
@@ -14,7 +14,7 @@ export type Heard = {
   readonly json: unknown
   readonly data: unknown
 }
-export type Asking = {
+export type ApiRequestOptions = {
   readonly method?: 'GET' | 'POST' | 'PUT'
   readonly form?: Readonly<Record<string, string>>
   readonly headers?: Readonly<Record<string, string>>
@@ -23,7 +23,12 @@ export type Asking = {
 const TOKEN = { Authorization: `PVEAPIToken=${LAB_API_TOKEN.id}=${LAB_API_TOKEN.secret}` }
 
 /** Sends a plain HTTPS request to one node's API. Rejects if the connection fails. */
-export function askNode(lab: Lab, node: string, path: string, asking: Asking = {}): Promise<Heard> {
+export function requestFromNode(
+  lab: Lab,
+  node: string,
+  path: string,
+  asking: ApiRequestOptions = {},
+): Promise<ApiResponse> {
   const host = lab.state().hosts.find(({ name }) => name === node)
   if (host === undefined) throw new RangeError(`the lab has no host ${node}`)
   const { method = 'GET', form, headers = TOKEN } = asking

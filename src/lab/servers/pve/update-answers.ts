@@ -1,8 +1,8 @@
 import { hash } from '../../world/cluster/journal.ts'
-import type { Answer } from './call.ts'
+import type { RouteHandler } from './call.ts'
 
 /** Lists the pending updates. The field names are capitalised, as in apt. */
-export const updates: Answer = ({ node }) => {
+export const updates: RouteHandler = ({ node }) => {
   return node.updates.map(({ package: name, from, to }) => ({
     Package: name,
     Title: name,
@@ -22,7 +22,7 @@ const INSTALLED = ['proxmox-ve', 'pve-manager', 'corosync', 'libknet1', 'pve-ha-
  * Lists the installed packages. The running kernel is a field of `proxmox-ve`, and each installed kernel has its own
  * entry.
  */
-export const versions: Answer = ({ node, version }) => {
+export const versions: RouteHandler = ({ node, version }) => {
   const row = (name: string, installed: string) => ({
     Package: name,
     Title: name,
@@ -48,7 +48,7 @@ export const versions: Answer = ({ node, version }) => {
   ]
 }
 
-export const certificates: Answer = ({ node, wall }) => {
+export const certificates: RouteHandler = ({ node, wall }) => {
   const fingerprint = Array.from({ length: 32 }, (_, index) => hash(`${node.name}/pem/${index}`) % 256)
   const notafter = wall.s(node.certificateUntilMs)
   const one = (filename: string, subject: string) => ({

@@ -1,16 +1,16 @@
 import { resetGuest, systemOf } from '../../world/cluster/guest-system.ts'
-import { lockedWords } from '../../world/cluster/guests.ts'
-import { may } from './access.ts'
-import type { Answer } from './call.ts'
-import { guestConfig, guestHere } from './guest-answers.ts'
-import { begin } from './power-answers.ts'
-import { noQuorum, Refusal } from './refusal.ts'
+import { lockedMessage } from '../../world/cluster/guests.ts'
+import { hasPrivilege } from './access.ts'
+import type { RouteHandler } from './call.ts'
+import { guestConfig, requireLocalGuest } from './guest-answers.ts'
+import { startTask } from './power-answers.ts'
+import { noQuorum, PveHttpError } from './refusal.ts'
 
 // These handlers follow PVE/API2/Qemu.pm of qemu-server 9.2.6. `watchdog` is the only VM option that the lab can
 // change.
 
-export const pendingConfig: Answer = (call) => {
-  const { guest } = guestHere(call, 'qemu')
+export const pendingConfig: RouteHandler = (call) => {
+  const { guest } = requireLocalGuest(call, 'qemu')
   const { pending } = systemOf(guest)
   const { watchdog: _, ...others } = guestConfig('qemu')(call) as Record<string, unknown>
   const rows = Object.entries(others).map(([key, value]) => ({ key, value }))
@@ -21,20 +21,21 @@ export const pendingConfig: Answer = (call) => {
 
 const WATCHDOG_PART = /^(?:(?:model=)?(?:i6300esb|ib700)|action=(?:reset|shutdown|poweroff|pause|debug|none))$/
 
-export const setConfig: Answer = (call) => {
+export const setConfig: RouteHandler = (call) => {
   const { watchdog, delete: deleted, vmid } = call.parameters
-  const invalid = (errors: Record<string, string>) => new Refusal(400, 'Parameter verification failed.', { errors })
+  const invalid = (errors: Record<string, string>) =>
+    new PveHttpError(400, 'Parameter verification failed.', { errors })
   if (watchdog?.split(',').some((part) => !WATCHDOG_PART.test(part))) throw invalid({ watchdog: 'invalid format' })
-  if (watchdog === undefined && deleted === undefined) throw new Refusal(500, 'no options specified')
+  if (watchdog === undefined && deleted === undefined) throw new PveHttpError(500, 'no options specified')
   if (deleted !== undefined && deleted !== 'watchdog') throw invalid({ delete: `unknown option '${deleted}'` })
   if (deleted !== undefined && watchdog !== undefined) {
     throw invalid({ delete: "you can't use '-watchdog' and -delete watchdog' at the same time" })
   }
-  if (!may(call.caller, `/vms/${vmid}`, 'VM.Config.HWType')) {
-    throw new Refusal(403, `Permission check failed (/vms/${vmid}, VM.Config.HWType)`)
+  if (!hasPrivilege(call.caller, `/vms/${vmid}`, 'VM.Config.HWType')) {
+    throw new PveHttpError(403, `Permission check failed (/vms/${vmid}, VM.Config.HWType)`)
   }
-  const { guest } = guestHere(call, 'qemu')
-  if (guest.lock !== undefined) throw new Refusal(500, lockedWords(guest))
+  const { guest } = requireLocalGuest(call, 'qemu')
+  if (guest.lock !== undefined) throw new PveHttpError(500, lockedMessage(guest))
   if (!call.node.quorate) throw noQuorum(call.delays.lockMs)
   const system = systemOf(guest)
   if (!guest.running) guest.watchdog = watchdog
@@ -43,10 +44,10 @@ export const setConfig: Answer = (call) => {
 }
 
 /** The lock is checked only in the task, and HA is not involved. */
-export const resetVm: Answer = (call) => {
-  const { guest, status } = guestHere(call, 'qemu')
-  if (status !== 'running') throw new Refusal(500, `VM ${guest.vmid} not running`)
-  if (guest.lock !== undefined) return begin(call, 'qmreset', `${guest.vmid}`, 0, lockedWords(guest))
+export const resetVm: RouteHandler = (call) => {
+  const { guest, status } = requireLocalGuest(call, 'qemu')
+  if (status !== 'running') throw new PveHttpError(500, `VM ${guest.vmid} not running`)
+  if (guest.lock !== undefined) return startTask(call, 'qmreset', `${guest.vmid}`, 0, lockedMessage(guest))
   resetGuest(call.world, call.cluster, guest)
-  return begin(call, 'qmreset', `${guest.vmid}`, 0)
+  return startTask(call, 'qmreset', `${guest.vmid}`, 0)
 }

@@ -4,7 +4,7 @@ import type { ClusterNode } from '../../world/index.ts'
  * Converts lab time to the nodes' wall-clock time. By default the nodes show real time even in an accelerated lab, so
  * simulated durations appear shorter.
  */
-export class Wall {
+export class NodeWallClock {
   readonly #startMs: number
   readonly #labStartMs: number
   readonly #scale: number
@@ -38,7 +38,7 @@ export class Wall {
   }
 
   /** Formats a time like `Nov 20 18:47:14`. */
-  stamp(labMs: number, node: ClusterNode): string {
+  formatSyslog(labMs: number, node: ClusterNode): string {
     const date = new Date(this.ms(labMs, node))
     return `${monthAndDay(date)} ${time(date)}`
   }
@@ -48,13 +48,13 @@ const DAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat']
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec']
 
 function monthAndDay(date: Date): string {
-  return `${MONTHS[date.getUTCMonth()]} ${two(date.getUTCDate())}`
+  return `${MONTHS[date.getUTCMonth()]} ${padTwoDigits(date.getUTCDate())}`
 }
 
 function time(date: Date): string {
-  return [date.getUTCHours(), date.getUTCMinutes(), date.getUTCSeconds()].map(two).join(':')
+  return [date.getUTCHours(), date.getUTCMinutes(), date.getUTCSeconds()].map(padTwoDigits).join(':')
 }
 
-function two(value: number): string {
+function padTwoDigits(value: number): string {
   return `${value}`.padStart(2, '0')
 }

@@ -1,13 +1,13 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { gzipSync } from 'node:zlib'
-import { Beside } from './call.ts'
+import { ResultWithFields } from './call.ts'
 import type { PveFaults } from './faults.ts'
 import type { Parameters } from './parameters.ts'
-import { Refusal } from './refusal.ts'
+import { PveHttpError } from './refusal.ts'
 
 const MAX_BODY_BYTES = 512 * 1024
 /** Longer bodies are compressed if the client accepts gzip. */
-const PACK_BYTES = 1024
+const GZIP_THRESHOLD_BYTES = 1024
 
 /** Reads the parameters from the query string and from a form or JSON body. */
 export async function readParameters(request: IncomingMessage, url: URL): Promise<Parameters> {
@@ -17,14 +17,15 @@ export async function readParameters(request: IncomingMessage, url: URL): Promis
   let bytes = 0
   for await (const chunk of request as AsyncIterable<Buffer>) {
     bytes += chunk.length
-    if (bytes > MAX_BODY_BYTES) throw new Refusal(501, 'for data too large')
+    if (bytes > MAX_BODY_BYTES) throw new PveHttpError(501, 'for data too large')
     chunks.push(chunk)
   }
   const body = Buffer.concat(chunks).toString('utf8')
   if (body === '') return given
   const type = request.headers['content-type'] ?? ''
   if (type.startsWith('application/json')) return { ...given, ...jsonParameters(body) }
-  if (!type.startsWith('application/x-www-form-urlencoded')) throw new Refusal(415, `unexpected content type ${type}`)
+  if (!type.startsWith('application/x-www-form-urlencoded'))
+    throw new PveHttpError(415, `unexpected content type ${type}`)
   for (const [name, value] of new URLSearchParams(body)) given[name] = value
   return given
 }
@@ -36,20 +37,20 @@ function jsonParameters(body: string): Record<string, string> {
     const text = (value: unknown) => (typeof value === 'boolean' ? (value ? '1' : '0') : String(value))
     return Object.fromEntries(Object.entries(parsed).map(([name, value]) => [name, text(value)]))
   } catch {
-    throw new Refusal(400, 'unable to decode request body')
+    throw new PveHttpError(400, 'unable to decode request body')
   }
 }
 
 export type Reply = { readonly status: number; readonly phrase: string; readonly body: string; readonly type: string }
 
 export function replyOf(data: unknown, isJournal: boolean): Reply {
-  const body = data instanceof Beside ? { ...data.fields, data: data.data } : { data }
+  const body = data instanceof ResultWithFields ? { ...data.fields, data: data.data } : { data }
   const type = isJournal ? 'application/json' : 'application/json;charset=UTF-8'
   return { status: 200, phrase: 'OK', body: JSON.stringify(body), type }
 }
 
 /** Builds an error response. The error text is the reason phrase and, with a newline appended, the message. */
-export function refusalOf({ status, message, errors }: Refusal): Reply {
+export function errorReplyOf({ status, message, errors }: PveHttpError): Reply {
   const type = 'application/json;charset=UTF-8'
   // The response for an unreachable peer has no body, and the one for a failed login has no message.
   if (status === 595) return { status, phrase: message, body: '', type }
@@ -57,7 +58,7 @@ export function refusalOf({ status, message, errors }: Refusal): Reply {
   return { status, phrase: message, body: JSON.stringify(body), type }
 }
 
-export type Manner = {
+export type SendOptions = {
   /** Whether to compress the body even if the client does not accept gzip, as Proxmox does for the journal. */
   readonly packed: boolean
   /** The time on the node that received the request, in Unix milliseconds. */
@@ -65,12 +66,12 @@ export type Manner = {
 }
 
 /** Sends a response with the same headers and compression as pveproxy. */
-export function send(request: IncomingMessage, response: ServerResponse, reply: Reply, manner: Manner): void {
+export function send(request: IncomingMessage, response: ServerResponse, reply: Reply, manner: SendOptions): void {
   const takes = /\bgzip\b/.test(`${request.headers['accept-encoding'] ?? ''}`)
-  const packs = manner.packed || (takes && reply.body.length > PACK_BYTES)
+  const packs = manner.packed || (takes && reply.body.length > GZIP_THRESHOLD_BYTES)
   const body = packs ? gzipSync(reply.body) : Buffer.from(reply.body)
   const date = new Date(manner.clockMs).toUTCString()
-  response.writeHead(reply.status, latin1(reply.phrase), {
+  response.writeHead(reply.status, toReasonPhrase(reply.phrase), {
     Date: date,
     Expires: date,
     'Cache-Control': 'max-age=0',
@@ -84,12 +85,12 @@ export function send(request: IncomingMessage, response: ServerResponse, reply: 
 }
 
 /** Reduces text to one line of printable ASCII, so that it can be used as a reason phrase. */
-function latin1(text: string): string {
+function toReasonPhrase(text: string): string {
   return text.replace(/[^\x20-\x7e]/g, ' ').slice(0, 300)
 }
 
 /** Sends the malformed response that a fault calls for. */
-export function garble(response: ServerResponse, kind: PveFaults['answers'], reply: Reply): void {
+export function sendMalformed(response: ServerResponse, kind: PveFaults['answers'], reply: Reply): void {
   const json = { 'Content-Type': 'application/json;charset=UTF-8' }
   if (kind === 'html') {
     response.writeHead(200, { 'Content-Type': 'text/html' })

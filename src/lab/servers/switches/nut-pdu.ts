@@ -71,7 +71,7 @@ export class NutPduServer extends SwitchServer {
   #instantCommand([command = '', argument]: string[]): string {
     if (this.#isStale) return 'ERR DATA-STALE'
     if (!this.commands().includes(command)) return 'ERR CMD-NOT-SUPPORTED'
-    if (this.isDeviceReachable) this.carryOut(command, argument)
+    if (this.isDeviceReachable) this.executeCommand(command, argument)
     return 'OK'
   }
 
@@ -95,7 +95,7 @@ export class NutPduServer extends SwitchServer {
     ]
   }
 
-  carryOut(command: string, argument: string | undefined): void {
+  executeCommand(command: string, argument: string | undefined): void {
     const [, number, what] = /^outlet(?:\.(\d+))?\.load\.(.+)$/.exec(command) ?? []
     for (const outlet of this.site.strip.outlets) {
       if (number !== undefined && Number(number) !== outlet.index + 1) continue

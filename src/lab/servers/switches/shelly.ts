@@ -104,7 +104,7 @@ export class ShellyGen2Server extends ShellyServer {
       const auth_en = login !== undefined
       return { body: { name: null, id: this.#id, mac, model: 'SPSW-004PE16EU', gen: 2, ver: '1.1.0', auth_en } }
     }
-    if (login !== undefined && !this.#admits(request, login)) return this.#challenge()
+    if (login !== undefined && !this.#isAuthorized(request, login)) return this.#challenge()
     if (request.url.pathname !== '/rpc' || request.method !== 'POST') return NOT_FOUND
     const { id, method, params } = parseJsonObject(request.body) ?? {}
     if (id === undefined) return { status: 400, body: 'Bad Request' }
@@ -165,7 +165,7 @@ export class ShellyGen2Server extends ShellyServer {
   }
 
   /** Verifies digest authentication. The user is always admin, and each nonce count can be used only once. */
-  #admits({ method, url, headers }: SwitchRequest, { password }: Login): boolean {
+  #isAuthorized({ method, url, headers }: SwitchRequest, { password }: Login): boolean {
     const pairs = [...(headers.authorization ?? '').matchAll(/(\w+)=(?:"([^"]*)"|([^\s,]+))/g)]
     const given = Object.fromEntries(pairs.map(([, key, quoted, bare]) => [key, quoted ?? bare]))
     const count = Number.parseInt(given.nc, 16)

@@ -2,7 +2,7 @@ import { createServer, type IncomingHttpHeaders, type IncomingMessage, type Serv
 import type { Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { TLSSocket } from 'node:tls'
-import { type Outlet, relay, type Strip, stripReachable, type World } from '../../world/index.ts'
+import { type Outlet, type Strip, sendRelayCommand, stripReachable, type World } from '../../world/index.ts'
 import { LAB_CERTIFICATE, LAB_KEY } from '../certificate.ts'
 import { Listener, type ListenerMode } from '../listener.ts'
 
@@ -12,10 +12,10 @@ export type Login = { readonly username: string; readonly password: string }
  * The device's access to the lab. `catchUp` runs the events that are due, and `changed` updates the sockets to match
  * the simulated world.
  */
-export type SwitchSite = { readonly world: World; readonly strip: Strip; catchUp(): void; changed(): void }
+export type SwitchEnvironment = { readonly world: World; readonly strip: Strip; catchUp(): void; changed(): void }
 
 /** A fault that affects the next `count` switching commands. Delays are in milliseconds of lab time. */
-export type SwitchMishap = { readonly count: number } & (
+export type SwitchFault = { readonly count: number } & (
   | { readonly kind: 'ack-without-applying' }
   | { readonly kind: 'lose-answer' }
   | { readonly kind: 'late-command'; readonly delayMs: number }
@@ -28,14 +28,14 @@ export abstract class SwitchServer {
   login: Login | undefined
   /** Simulates an outage of the hub in front of the device. Call `follow` after changing it. */
   isHubDown = false
-  protected readonly site: SwitchSite
+  protected readonly site: SwitchEnvironment
   /** Whether this is a hub, which keeps responding while its device is offline. */
   protected readonly isHub: boolean = false
   #listener!: Listener
-  #mishap: SwitchMishap | undefined
+  #scheduledFault: SwitchFault | undefined
   #losesAnswer = false
 
-  constructor(site: SwitchSite, login?: Login) {
+  constructor(site: SwitchEnvironment, login?: Login) {
     this.site = site
     this.login = login
   }
@@ -67,8 +67,8 @@ export abstract class SwitchServer {
     return this.#listener.port
   }
 
-  plan(mishap: SwitchMishap): void {
-    this.#mishap = mishap
+  plan(mishap: SwitchFault): void {
+    this.#scheduledFault = mishap
   }
 
   follow(): Promise<void> {
@@ -91,10 +91,10 @@ export abstract class SwitchServer {
   /** Switches a relay, subject to any scheduled fault. Returns whether the relay is now in the requested state. */
   protected switchRelay(outlet: Outlet, on: boolean): boolean {
     const { world } = this.site
-    const mishap = this.#mishap
-    this.#mishap = mishap !== undefined && mishap.count > 1 ? { ...mishap, count: mishap.count - 1 } : undefined
+    const mishap = this.#scheduledFault
+    this.#scheduledFault = mishap !== undefined && mishap.count > 1 ? { ...mishap, count: mishap.count - 1 } : undefined
     this.#losesAnswer = mishap?.kind === 'lose-answer'
-    relay(world, outlet, on, {
+    sendRelayCommand(world, outlet, on, {
       applies: mishap?.kind !== 'ack-without-applying',
       landsAtMs: mishap?.kind === 'late-command' ? world.nowMs + mishap.delayMs : undefined,
       landsAgainAtMs: mishap?.kind === 'repeat-command' ? world.nowMs + mishap.delayMs : undefined,
@@ -108,7 +108,7 @@ export abstract class SwitchServer {
    */
   protected exchange<Answer>(work: () => Answer): Answer | undefined {
     this.site.catchUp()
-    if (!this.#listener.answers()) return undefined
+    if (!this.#listener.isResponding()) return undefined
     this.#losesAnswer = false
     const answer = work()
     this.site.changed()

@@ -5,10 +5,10 @@ import { quote, split } from './words.ts'
 /** The only user of the lab's upsd, which has all permissions. */
 export const LAB_UPSD_USER = { username: 'lab', password: 'lab-only' }
 
-const USED_UP = 'ERR INVALID-ARGUMENT'
+const INVALID_ARGUMENT = 'ERR INVALID-ARGUMENT'
 const DENIED = 'ERR ACCESS-DENIED'
 
-export type UpsdSite = {
+export type UpsdEnvironment = {
   readonly world: World
   /** Advances the simulated world to the current time. */
   readonly catchUp: () => void
@@ -17,22 +17,22 @@ export type UpsdSite = {
   readonly logins: Map<string, Set<UpsdSession>>
 }
 
-type Answer = { readonly lines: readonly string[]; readonly close?: boolean }
+type UpsdResponse = { readonly lines: readonly string[]; readonly close?: boolean }
 
 /** Handles one client connection to the lab's upsd, line by line, as NUT's docs/net-protocol.txt specifies. */
 export class UpsdSession {
-  readonly #site: UpsdSite
+  readonly #site: UpsdEnvironment
   #username: string | undefined
   #password: string | undefined
   #login: string | undefined
   #isTracking = false
   #tracked = 0
 
-  constructor(site: UpsdSite) {
+  constructor(site: UpsdEnvironment) {
     this.#site = site
   }
 
-  answer(line: string): Answer {
+  answer(line: string): UpsdResponse {
     this.#site.catchUp()
     const words = split(line)
     if (words === undefined) return { lines: ['ERR UNKNOWN-COMMAND'] }
@@ -49,18 +49,18 @@ export class UpsdSession {
   #dispatch(verb: string, words: readonly string[]): readonly string[] {
     switch (verb) {
       case 'USERNAME':
-        return this.#say(words, 'username')
+        return this.#setCredential(words, 'username')
       case 'PASSWORD':
-        return this.#say(words, 'password')
+        return this.#setCredential(words, 'password')
       case 'LIST':
         return this.#list(words)
       case 'GET':
         return [this.#get(words)]
       case 'LOGIN':
-        return [this.#takeLogin(words)]
+        return [this.#logIn(words)]
       case 'PRIMARY':
       case 'MASTER':
-        return [this.#onUps(words[0], () => (this.#isKnown() ? `OK ${verb}-GRANTED` : DENIED))]
+        return [this.#onUps(words[0], () => (this.#isAuthenticated() ? `OK ${verb}-GRANTED` : DENIED))]
       case 'FSD':
         return [this.#onUps(words[0], (ups) => this.#forceShutdown(ups))]
       case 'INSTCMD':
@@ -82,8 +82,8 @@ export class UpsdSession {
   }
 
   /** Stores the username or password. upsd does not verify them until a command requires authentication. */
-  #say([word]: readonly string[], what: 'username' | 'password'): readonly string[] {
-    if (word === undefined) return [USED_UP]
+  #setCredential([word]: readonly string[], what: 'username' | 'password'): readonly string[] {
+    if (word === undefined) return [INVALID_ARGUMENT]
     if ((what === 'username' ? this.#username : this.#password) !== undefined) {
       return [`ERR ALREADY-SET-${what.toUpperCase()}`]
     }
@@ -92,7 +92,7 @@ export class UpsdSession {
     return ['OK']
   }
 
-  #isKnown(): boolean {
+  #isAuthenticated(): boolean {
     return this.#username === LAB_UPSD_USER.username && this.#password === LAB_UPSD_USER.password
   }
 
@@ -101,17 +101,17 @@ export class UpsdSession {
   }
 
   #onUps(name: string | undefined, ask: (ups: Ups) => string): string {
-    if (name === undefined) return USED_UP
+    if (name === undefined) return INVALID_ARGUMENT
     const ups = this.#ups(name)
     if (ups === undefined) return 'ERR UNKNOWN-UPS'
     if (this.#username === undefined) return 'ERR USERNAME-REQUIRED'
     return this.#password === undefined ? 'ERR PASSWORD-REQUIRED' : ask(ups)
   }
 
-  #takeLogin([name]: readonly string[]): string {
+  #logIn([name]: readonly string[]): string {
     if (this.#login !== undefined) return 'ERR ALREADY-LOGGED-IN'
     return this.#onUps(name, (ups) => {
-      if (!this.#isKnown()) return DENIED
+      if (!this.#isAuthenticated()) return DENIED
       this.#login = ups.name
       const held = this.#site.logins.get(ups.name) ?? new Set()
       this.#site.logins.set(ups.name, held.add(this))
@@ -120,15 +120,15 @@ export class UpsdSession {
   }
 
   #forceShutdown({ name }: Ups): string {
-    if (!this.#isKnown()) return DENIED
+    if (!this.#isAuthenticated()) return DENIED
     act(this.#site.world, { kind: 'ups-fsd', ups: name })
     this.#site.changed()
     return 'OK FSD-SET'
   }
 
   #command({ name }: Ups, command: string | undefined): string {
-    if (command === undefined) return USED_UP
-    if (!this.#isKnown()) return DENIED
+    if (command === undefined) return INVALID_ARGUMENT
+    if (!this.#isAuthenticated()) return DENIED
     if (!isCommand(command)) return 'ERR CMD-NOT-SUPPORTED'
     const done = act(this.#site.world, { kind: 'ups-command', ups: name, command })
     this.#site.changed()
@@ -140,7 +140,7 @@ export class UpsdSession {
 
   #set([what, value]: readonly string[]): string {
     if (what?.toUpperCase() !== 'TRACKING') return 'ERR READONLY'
-    if (value !== 'ON' && value !== 'OFF') return USED_UP
+    if (value !== 'ON' && value !== 'OFF') return INVALID_ARGUMENT
     this.#isTracking = value === 'ON'
     return 'OK'
   }
@@ -148,54 +148,54 @@ export class UpsdSession {
   #get([what = '', name, variable]: readonly string[]): string {
     if (what === 'TRACKING') return name === undefined ? (this.#isTracking ? 'ON' : 'OFF') : 'SUCCESS'
     const ups = this.#ups(name)
-    if (name === undefined) return USED_UP
+    if (name === undefined) return INVALID_ARGUMENT
     if (ups === undefined) return 'ERR UNKNOWN-UPS'
     if (what === 'NUMLOGINS') return `NUMLOGINS ${name} ${this.#site.logins.get(name)?.size ?? 0}`
     if (what === 'UPSDESC') return `UPSDESC ${name} ${quote('The UPS of the lab')}`
-    const trouble = troubleOf(ups)
+    const trouble = driverErrorOf(ups)
     if (trouble !== undefined) return trouble
     const value = variablesOf(this.#site.world, ups)[variable ?? '']
     if (what === 'VAR') return value === undefined ? 'ERR VAR-NOT-SUPPORTED' : `VAR ${name} ${variable} ${quote(value)}`
     if (what === 'TYPE') return value === undefined ? 'ERR VAR-NOT-SUPPORTED' : `TYPE ${name} ${variable} NUMBER`
-    return USED_UP
+    return INVALID_ARGUMENT
   }
 
   #list([what = '', name]: readonly string[]): readonly string[] {
     const { world, logins } = this.#site
     if (what === 'UPS') {
-      return framed(
+      return listResponse(
         'UPS',
         world.upses.map((ups) => `UPS ${ups.name} ${quote('The UPS of the lab')}`),
       )
     }
     const ups = this.#ups(name)
-    if (name === undefined) return [USED_UP]
+    if (name === undefined) return [INVALID_ARGUMENT]
     if (ups === undefined) return ['ERR UNKNOWN-UPS']
     if (what === 'CMD')
-      return framed(
+      return listResponse(
         `CMD ${name}`,
         UPS_COMMANDS.map((command) => `CMD ${name} ${command}`),
       )
     if (what === 'CLIENT') {
-      return framed(
+      return listResponse(
         `CLIENT ${name}`,
         [...(logins.get(name) ?? [])].map(() => `CLIENT ${name} 127.0.0.1`),
       )
     }
-    const trouble = troubleOf(ups)
+    const trouble = driverErrorOf(ups)
     if (trouble !== undefined) return [trouble]
-    if (what === 'RW') return framed(`RW ${name}`, [])
-    if (what !== 'VAR') return [USED_UP]
+    if (what === 'RW') return listResponse(`RW ${name}`, [])
+    if (what !== 'VAR') return [INVALID_ARGUMENT]
     const rows = Object.entries(variablesOf(world, ups)).map(([key, value]) => `VAR ${name} ${key} ${quote(value)}`)
-    return framed(`VAR ${name}`, rows)
+    return listResponse(`VAR ${name}`, rows)
   }
 }
 
-function framed(what: string, rows: readonly string[]): readonly string[] {
+function listResponse(what: string, rows: readonly string[]): readonly string[] {
   return [`BEGIN LIST ${what}`, ...rows, `END LIST ${what}`]
 }
 
-function troubleOf({ fault }: Ups): string | undefined {
+function driverErrorOf({ fault }: Ups): string | undefined {
   if (fault === 'stale') return 'ERR DATA-STALE'
   return fault === 'driver-gone' ? 'ERR DRIVER-NOT-CONNECTED' : undefined
 }

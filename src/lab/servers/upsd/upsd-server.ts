@@ -1,11 +1,11 @@
 import type { Socket } from 'node:net'
 import { Listener } from '../listener.ts'
-import { UpsdSession, type UpsdSite } from './session.ts'
+import { type UpsdEnvironment, UpsdSession } from './session.ts'
 
 /** The maximum line length that upsd accepts. */
 const MAX_LINE = 1_024
 
-export type UpsdServerParts = Omit<UpsdSite, 'logins'>
+export type UpsdServerOptions = Omit<UpsdEnvironment, 'logins'>
 
 /**
  * Emulates upsd. It is written from the protocol specification rather than from our client, because shared code would
@@ -13,16 +13,16 @@ export type UpsdServerParts = Omit<UpsdSite, 'logins'>
  */
 export class UpsdServer {
   readonly #listener: Listener
-  readonly #site: UpsdSite
+  readonly #site: UpsdEnvironment
 
-  private constructor(listener: Listener, site: UpsdSite) {
+  private constructor(listener: Listener, site: UpsdEnvironment) {
     this.#listener = listener
     this.#site = site
   }
 
-  static async open(address: string, port: number, parts: UpsdServerParts): Promise<UpsdServer> {
-    const site: UpsdSite = { ...parts, logins: new Map() }
-    const listener = await Listener.open(address, port, (socket) => serve(socket, site, () => listener.answers()))
+  static async open(address: string, port: number, parts: UpsdServerOptions): Promise<UpsdServer> {
+    const site: UpsdEnvironment = { ...parts, logins: new Map() }
+    const listener = await Listener.open(address, port, (socket) => serve(socket, site, () => listener.isResponding()))
     return new UpsdServer(listener, site)
   }
 
@@ -45,7 +45,7 @@ export class UpsdServer {
   }
 }
 
-function serve(socket: Socket, site: UpsdSite, answers: () => boolean): void {
+function serve(socket: Socket, site: UpsdEnvironment, answers: () => boolean): void {
   const session = new UpsdSession(site)
   let pending = ''
   socket.setEncoding('utf8')

@@ -1,4 +1,4 @@
-import { type ActResult, done, refused } from '../actions.ts'
+import { type ActResult, actionDone, actionRefused } from '../actions.ts'
 import type { World } from '../types.ts'
 import { actOnGuest } from './act-on-guest.ts'
 import { actOnNode } from './act-on-node.ts'
@@ -11,16 +11,16 @@ import { findCluster } from './view.ts'
 export function actOnCluster(world: World, action: ClusterAction): ActResult {
   if ('guest' in action) return actOnGuest(world, action)
   if ('host' in action) return actOnNode(world, action)
-  if ('storage' in action) return fill(world, action)
-  if ('job' in action) return replicate(world, action)
+  if ('storage' in action) return setStorageFull(world, action)
+  if ('job' in action) return setReplicationFailing(world, action)
   const cluster = findCluster(world, action.cluster)
-  if (cluster === undefined) return refused('no-such-cluster', noCluster(action.cluster))
+  if (cluster === undefined) return actionRefused('no-such-cluster', noCluster(action.cluster))
   switch (action.kind) {
     case 'qdevice-down':
     case 'qdevice-up':
-      if (cluster.qdevice === undefined) return refused('not-possible-now', `${cluster.name} has no QDevice`)
+      if (cluster.qdevice === undefined) return actionRefused('not-possible-now', `${cluster.name} has no QDevice`)
       cluster.qdevice.up = action.kind === 'qdevice-up'
-      return done(`the QDevice of ${cluster.name} is ${cluster.qdevice.up ? 'up' : 'down'}`)
+      return actionDone(`the QDevice of ${cluster.name} is ${cluster.qdevice.up ? 'up' : 'down'}`)
     case 'backup-fail':
     case 'backup-ok':
       return backUp(world, cluster, action.kind === 'backup-fail')
@@ -35,24 +35,24 @@ function noCluster(name: string | undefined): string {
   return name === undefined ? 'the lab has no Proxmox cluster' : `the lab has no Proxmox cluster ${name}`
 }
 
-function fill(world: World, action: Extract<ClusterAction, { storage: string }>): ActResult {
+function setStorageFull(world: World, action: Extract<ClusterAction, { storage: string }>): ActResult {
   for (const { storages } of world.clusters) {
     const storage = storages.find(({ name }) => name === action.storage)
     if (storage === undefined) continue
     storage.full = action.kind === 'storage-full'
-    return done(`storage ${storage.name} is ${storage.full ? '97 % full' : 'back to normal'}`)
+    return actionDone(`storage ${storage.name} is ${storage.full ? '97 % full' : 'back to normal'}`)
   }
-  return refused('no-such-storage', `there is no storage ${action.storage} in the lab`)
+  return actionRefused('no-such-storage', `there is no storage ${action.storage} in the lab`)
 }
 
-function replicate(world: World, action: Extract<ClusterAction, { job: string }>): ActResult {
+function setReplicationFailing(world: World, action: Extract<ClusterAction, { job: string }>): ActResult {
   for (const { replications } of world.clusters) {
     const job = replications.find(({ id }) => id === action.job)
     if (job === undefined) continue
     job.failing = action.kind === 'replication-fail'
-    return done(`replication ${job.id} ${job.failing ? 'fails' : 'works'} from now on`)
+    return actionDone(`replication ${job.id} ${job.failing ? 'fails' : 'works'} from now on`)
   }
-  return refused('no-such-guest', `there is no replication ${action.job} in the lab`)
+  return actionRefused('no-such-guest', `there is no replication ${action.job} in the lab`)
 }
 
 /** Runs a backup of all guests, as one task on each node that has guests. */
@@ -67,5 +67,5 @@ function backUp(world: World, cluster: Cluster, fails: boolean): ActResult {
     const lines = backupLines(guests, fails)
     addTask(world, cluster, { node: node.name, type: 'vzdump', id, forMs: 0, endsAs, lines })
   }
-  return done(`the backup of ${cluster.name} has ${fails ? 'failed' : 'succeeded'}`)
+  return actionDone(`the backup of ${cluster.name} has ${fails ? 'failed' : 'succeeded'}`)
 }

@@ -1,9 +1,9 @@
-import { type ActResult, done, refused } from '../actions.ts'
+import { type ActResult, actionDone, actionRefused } from '../actions.ts'
 import type { World } from '../types.ts'
 import type { ClusterAction } from './cluster-actions.ts'
 import { CRM_ROUND_MS } from './crm.ts'
 import { hangGuest } from './guest-system.ts'
-import { START_MS, startTrouble, takesGuests } from './guests.ts'
+import { canRunGuests, START_MS, startErrorOf } from './guests.ts'
 import { addTask, backupLines } from './tasks.ts'
 import type { Cluster, Guest } from './types.ts'
 import { findGuest } from './view.ts'
@@ -14,7 +14,7 @@ type OnGuest = Extract<ClusterAction, { guest: string }>
 
 export function actOnGuest(world: World, action: OnGuest): ActResult {
   const found = findGuest(world, action.guest)
-  if (found === undefined) return refused('no-such-guest', `there is no guest ${action.guest} in the lab`)
+  if (found === undefined) return actionRefused('no-such-guest', `there is no guest ${action.guest} in the lab`)
   const { cluster, guest } = found
   switch (action.kind) {
     case 'guest-stop':
@@ -25,69 +25,69 @@ export function actOnGuest(world: World, action: OnGuest): ActResult {
       return hangGuest(world, guest)
     case 'guest-lock':
       guest.lock = action.lock
-      return done(`${guest.id} is locked (${action.lock})`)
+      return actionDone(`${guest.id} is locked (${action.lock})`)
     case 'guest-unlock':
       guest.lock = undefined
-      return done(`${guest.id} is not locked`)
+      return actionDone(`${guest.id} is not locked`)
     case 'guest-tags':
       guest.tags = action.tags
-      return done(`${guest.id} has the tags ${action.tags.join(', ') || 'none'}`)
+      return actionDone(`${guest.id} has the tags ${action.tags.join(', ') || 'none'}`)
     case 'backup-start':
       return backUp(world, cluster, guest, action.forMs ?? BACKUP_MS)
     case 'migration-fail':
     case 'migration-ok':
       guest.migrationFails = action.kind === 'migration-fail'
-      return done(`migrations of ${guest.id} ${guest.migrationFails ? 'fail' : 'work'} from now on`)
+      return actionDone(`migrations of ${guest.id} ${guest.migrationFails ? 'fail' : 'work'} from now on`)
     case 'migrate':
       return migrate(world, cluster, guest, action.to)
   }
 }
 
 export function stopGuest(world: World, cluster: Cluster, guest: Guest): ActResult {
-  if (!guest.running) return refused('not-possible-now', `${guest.id} is not running`)
+  if (!guest.running) return actionRefused('not-possible-now', `${guest.id} is not running`)
   guest.running = false
   guest.startsAtMs = undefined
   guest.sinceMs = world.nowMs
   const managed = cluster.ha.services.some((service) => service.guest === guest.id && service.state === 'started')
-  return done(`${guest.id} is stopped${managed ? '; HA will start it again' : ''}`)
+  return actionDone(`${guest.id} is stopped${managed ? '; HA will start it again' : ''}`)
 }
 
 export function startGuest(world: World, cluster: Cluster, guest: Guest): ActResult {
   const node = cluster.nodes.find(({ name }) => name === guest.node)
-  if (!takesGuests(node)) return refused('not-possible-now', `${guest.node} is down or shutting down`)
-  if (guest.running) return refused('not-possible-now', `${guest.id} is already running`)
-  const trouble = startTrouble(world, cluster, node, guest)
-  if (trouble !== undefined) return refused('not-possible-now', trouble)
+  if (!canRunGuests(node)) return actionRefused('not-possible-now', `${guest.node} is down or shutting down`)
+  if (guest.running) return actionRefused('not-possible-now', `${guest.id} is already running`)
+  const trouble = startErrorOf(world, cluster, node, guest)
+  if (trouble !== undefined) return actionRefused('not-possible-now', trouble)
   guest.startsAtMs = world.nowMs + START_MS
-  return done(`${guest.id} is starting`)
+  return actionDone(`${guest.id} is starting`)
 }
 
 function backUp(world: World, cluster: Cluster, guest: Guest, forMs: number): ActResult {
-  if (guest.lock !== undefined) return refused('not-possible-now', `${guest.id} is locked (${guest.lock})`)
+  if (guest.lock !== undefined) return actionRefused('not-possible-now', `${guest.id} is locked (${guest.lock})`)
   guest.lock = 'backup'
   const endsAs = cluster.backupsFail ? 'job errors' : 'OK'
   const lines = backupLines([guest], cluster.backupsFail)
   addTask(world, cluster, { node: guest.node, type: 'vzdump', id: `${guest.vmid}`, forMs, endsAs, lines })
-  return done(`${guest.id} is being backed up`)
+  return actionDone(`${guest.id} is being backed up`)
 }
 
 function migrate(world: World, cluster: Cluster, guest: Guest, to: string): ActResult {
   const target = cluster.nodes.find(({ name }) => name === to)
   const source = cluster.nodes.find(({ name }) => name === guest.node)
-  if (target === undefined) return refused('no-such-host', `${to} is not a node of ${cluster.name}`)
-  if (source === target || !takesGuests(source) || !takesGuests(target) || guest.lock !== undefined) {
-    return refused('not-possible-now', `${guest.id} cannot be migrated to ${to} now`)
+  if (target === undefined) return actionRefused('no-such-host', `${to} is not a node of ${cluster.name}`)
+  if (source === target || !canRunGuests(source) || !canRunGuests(target) || guest.lock !== undefined) {
+    return actionRefused('not-possible-now', `${guest.id} cannot be migrated to ${to} now`)
   }
   const service = cluster.ha.services.find((one) => one.guest === guest.id)
   const type = service === undefined ? 'qmigrate' : 'hamigrate'
   addTask(world, cluster, { node: guest.node, type, id: `${guest.vmid}`, forMs: CRM_ROUND_MS })
   if (service === undefined) {
     guest.node = to
-    return done(`${guest.id} is on ${to}`)
+    return actionDone(`${guest.id} is on ${to}`)
   }
   guest.lock = 'migrate'
   service.state = 'migrate'
   service.target = to
   service.sinceMs = world.nowMs
-  return done(`${guest.id} is being migrated to ${to}`)
+  return actionDone(`${guest.id} is being migrated to ${to}`)
 }

@@ -1,7 +1,7 @@
-import { type ActResult, done, refused } from '../actions.ts'
+import { type ActResult, actionDone, actionRefused } from '../actions.ts'
 import type { World } from '../types.ts'
 import type { ClusterAction } from './cluster-actions.ts'
-import { say, sync } from './journal.ts'
+import { appendJournal, syncJournal } from './journal.ts'
 import type { Cluster, Node } from './types.ts'
 import { findNode } from './view.ts'
 
@@ -13,7 +13,7 @@ type OnNode = Extract<ClusterAction, { host: string }>
 export function actOnNode(world: World, action: OnNode): ActResult {
   const found = findNode(world, action.host)
   if (found === undefined)
-    return refused('no-such-host', `${action.host} is not a node of a Proxmox cluster in the lab`)
+    return actionRefused('no-such-host', `${action.host} is not a node of a Proxmox cluster in the lab`)
   const { cluster, node } = found
   switch (action.kind) {
     case 'partition':
@@ -21,30 +21,30 @@ export function actOnNode(world: World, action: OnNode): ActResult {
       return partition(cluster, node, action.kind === 'partition')
     case 'partition-from':
     case 'rejoin-from':
-      return oneWay(cluster, node, action.from, action.kind === 'partition-from')
+      return setOneWayPartition(cluster, node, action.from, action.kind === 'partition-from')
     case 'node-maintenance':
     case 'node-maintenance-end':
       // ha-manager only queues the command, so it succeeds even if the manager ignores it.
       if (action.kind === 'node-maintenance' && cluster.ha.armed !== 'armed') {
-        return done(`HA is disarmed, and ignores the maintenance command for ${node.name}`)
+        return actionDone(`HA is disarmed, and ignores the maintenance command for ${node.name}`)
       }
       if (node.maintenance) node.leavesMaintenanceMs = world.nowMs + LRM_LEAVES_MAINTENANCE_MS
       node.maintenance = action.kind === 'node-maintenance'
-      return done(`${node.name} is ${node.maintenance ? '' : 'no longer '}in maintenance`)
+      return actionDone(`${node.name} is ${node.maintenance ? '' : 'no longer '}in maintenance`)
     case 'clock-skew':
       node.clockSkewMs = action.skewMs
-      return done(`the clock of ${node.name} is off by ${action.skewMs / 1000} s`)
+      return actionDone(`the clock of ${node.name} is off by ${action.skewMs / 1000} s`)
     case 'updates':
       node.updates = action.packages
       if (action.kernel !== undefined) node.newestKernel = action.kernel
-      return done(`${node.name} has ${action.packages.length} updates waiting`)
+      return actionDone(`${node.name} has ${action.packages.length} updates waiting`)
     case 'stop-watchdog-mux':
       return stopMux(world, cluster, node)
     case 'qdevice-daemon-stop':
     case 'qdevice-daemon-start':
-      if (cluster.qdevice === undefined) return refused('not-possible-now', `${cluster.name} has no QDevice`)
+      if (cluster.qdevice === undefined) return actionRefused('not-possible-now', `${cluster.name} has no QDevice`)
       node.qdeviceStopped = action.kind === 'qdevice-daemon-stop'
-      return done(`corosync-qdevice of ${node.name} ${node.qdeviceStopped ? 'is stopped' : 'runs'}`)
+      return actionDone(`corosync-qdevice of ${node.name} ${node.qdeviceStopped ? 'is stopped' : 'runs'}`)
   }
 }
 
@@ -54,15 +54,15 @@ function partition(cluster: Cluster, node: Node, cut: boolean): ActResult {
     if (other === node.name) continue
     for (const link of [`${other}>${node.name}`, `${node.name}>${other}`]) setLink(cluster, link, cut)
   }
-  return done(`${node.name} is ${cut ? 'cut off from' : 'reconnected to'} the other nodes of ${cluster.name}`)
+  return actionDone(`${node.name} is ${cut ? 'cut off from' : 'reconnected to'} the other nodes of ${cluster.name}`)
 }
 
-function oneWay(cluster: Cluster, node: Node, from: string, cut: boolean): ActResult {
+function setOneWayPartition(cluster: Cluster, node: Node, from: string, cut: boolean): ActResult {
   if (!cluster.nodes.some(({ name }) => name === from && name !== node.name)) {
-    return refused('no-such-host', `${from} is not another node of ${cluster.name}`)
+    return actionRefused('no-such-host', `${from} is not another node of ${cluster.name}`)
   }
   setLink(cluster, `${from}>${node.name}`, cut)
-  return done(`${node.name} ${cut ? 'no longer receives' : 'receives'} messages from ${from}`)
+  return actionDone(`${node.name} ${cut ? 'no longer receives' : 'receives'} messages from ${from}`)
 }
 
 function setLink(cluster: Cluster, link: string, cut: boolean): void {
@@ -72,14 +72,20 @@ function setLink(cluster: Cluster, link: string, cut: boolean): void {
 
 function stopMux(world: World, cluster: Cluster, node: Node): ActResult {
   if (!node.running || node.muxStopped)
-    return refused('not-possible-now', `watchdog-mux is not running on ${node.name}`)
+    return actionRefused('not-possible-now', `watchdog-mux is not running on ${node.name}`)
   const client = node.lrm.state === 'active' || node.lrm.state === 'lost_agent_lock'
-  say(world, cluster, node, 'watchdog-mux', 'got terminate request')
-  say(world, cluster, node, 'watchdog-mux', client ? 'exit watchdog-mux with active connections' : 'clean exit')
-  sync(world, node)
-  if (!client) return done(`watchdog-mux on ${node.name} has exited; the device is closed`)
+  appendJournal(world, cluster, node, 'watchdog-mux', 'got terminate request')
+  appendJournal(
+    world,
+    cluster,
+    node,
+    'watchdog-mux',
+    client ? 'exit watchdog-mux with active connections' : 'clean exit',
+  )
+  syncJournal(world, node)
+  if (!client) return actionDone(`watchdog-mux on ${node.name} has exited; the device is closed`)
   node.muxStopped = true
   node.lrm.starvedSinceMs = world.nowMs
   node.lrm.fenceWords = 0
-  return done(`watchdog-mux on ${node.name} was stopped; the device resets the node in 10 s`)
+  return actionDone(`watchdog-mux on ${node.name} was stopped; the device resets the node in 10 s`)
 }

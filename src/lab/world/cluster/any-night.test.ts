@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type Action, act, advanceTo, createWorld, findOutlet, homeLabWithCluster, relay } from '../index.ts'
+import { type Action, act, advanceTo, createWorld, findOutlet, homeLabWithCluster, sendRelayCommand } from '../index.ts'
 import { membersOf } from './membership.ts'
 
 const host = fc.constantFrom('pve1', 'pve2', 'pve3', 'pve4')
@@ -41,7 +41,7 @@ test('after any sequence of faults, at most one partition has quorum, no guest r
       for (const { waitS, does } of steps) {
         advanceTo(world, world.nowMs + waitS * 1_000)
         if ('kind' in does) act(world, does)
-        else relay(world, findOutlet(world, 'strip', does.outlet)!, does.on)
+        else sendRelayCommand(world, findOutlet(world, 'strip', does.outlet)!, does.on)
         advanceTo(world, world.nowMs)
         // After 8 s, every node has noticed the change.
         advanceTo(world, world.nowMs + 8_000)

@@ -1,10 +1,11 @@
 import type { World } from '../types.ts'
-import { presentBoot, say } from './journal.ts'
+import { appendJournal, currentBoot } from './journal.ts'
 import type { Cluster, Node } from './types.ts'
 
 /** Writes the journal lines of a boot. `sinceMs` is the time at which the kernel started. */
 export function logBoot(world: World, cluster: Cluster, node: Node, sinceMs: number): void {
-  const report = (who: string, text: string, afterMs: number) => say(world, cluster, node, who, text, sinceMs + afterMs)
+  const report = (who: string, text: string, afterMs: number) =>
+    appendJournal(world, cluster, node, who, text, sinceMs + afterMs)
   const kernel = (text: string, afterMs = 0) => report('kernel', text, afterMs)
   kernel(`Linux version ${node.runningKernel} (build@proxmox) #1 SMP PREEMPT_DYNAMIC PMX`)
   kernel('Command line: BOOT_IMAGE=/boot/vmlinuz root=/dev/mapper/pve-root ro quiet', 10)
@@ -13,7 +14,7 @@ export function logBoot(world: World, cluster: Cluster, node: Node, sinceMs: num
   report('systemd', 'systemd 257.9-1~deb13u1 running in system mode', 1_300)
   report('systemd-journald', 'Journal started', 1_500)
   if (node.lastEnd === 'abrupt' && node.bootCount > 1) {
-    const file = `/var/log/journal/${presentBoot(node)?.id ?? ''}/system.journal`
+    const file = `/var/log/journal/${currentBoot(node)?.id ?? ''}/system.journal`
     report('systemd-journald', `File ${file} corrupted or uncleanly shut down, renaming and replacing.`, 1_510)
   }
   report('watchdog-mux', "Watchdog driver 'Software Watchdog', version 0", 3_000)
@@ -37,7 +38,7 @@ export function logBoot(world: World, cluster: Cluster, node: Node, sinceMs: num
 
 /** Writes the journal lines at the start of a clean shutdown. */
 export function logStop(world: World, cluster: Cluster, node: Node, reboots: boolean): void {
-  const report = (who: string, text: string) => say(world, cluster, node, who, text)
+  const report = (who: string, text: string) => appendJournal(world, cluster, node, who, text)
   report('systemd-logind', reboots ? 'System is rebooting.' : 'System is powering down.')
   report('pve-ha-lrm', `got shutdown request with shutdown policy '${cluster.shutdownPolicy}'`)
   const usual = reboots ? 'reboot LRM, stop and freeze all services' : 'shutdown LRM, stop all services'
@@ -47,7 +48,7 @@ export function logStop(world: World, cluster: Cluster, node: Node, reboots: boo
 
 /** Writes the final journal lines of a clean shutdown. */
 export function logEnd(world: World, cluster: Cluster, node: Node, reboots: boolean): void {
-  const report = (who: string, text: string) => say(world, cluster, node, who, text)
+  const report = (who: string, text: string) => appendJournal(world, cluster, node, who, text)
   report('watchdog-mux', 'got terminate request')
   report('watchdog-mux', 'clean exit')
   report('systemd', 'Reached target umount.target - Unmount All Filesystems.')

@@ -1,11 +1,11 @@
-type Of = { readonly cluster?: string }
+type InCluster = { readonly cluster?: string }
 
 type OnLinks =
   /** Cuts or restores the node's corosync links to all other nodes. The watchdog can still reach its API. */
   | { readonly kind: 'partition' | 'rejoin'; readonly host: string }
   /** Cuts or restores one direction of a link: `host` stops receiving from `from`, which still receives from `host`. */
   | { readonly kind: 'partition-from' | 'rejoin-from'; readonly host: string; readonly from: string }
-  | ({ readonly kind: 'qdevice-down' | 'qdevice-up' } & Of)
+  | ({ readonly kind: 'qdevice-down' | 'qdevice-up' } & InCluster)
 
 type OnGuest =
   /** Stops or starts a guest. A stop stands for a crashed process or a shutdown from inside the guest. */
@@ -21,7 +21,7 @@ type OnGuest =
 type OnData =
   | { readonly kind: 'storage-full' | 'storage-freed'; readonly storage: string }
   /** Backs up all guests now, with failure or success. Later backups have the same outcome. */
-  | ({ readonly kind: 'backup-fail' | 'backup-ok' } & Of)
+  | ({ readonly kind: 'backup-fail' | 'backup-ok' } & InCluster)
   /** Starts a backup of one guest, which locks it until the backup ends. */
   | { readonly kind: 'backup-start'; readonly guest: string; readonly forMs?: number }
   | { readonly kind: 'replication-fail' | 'replication-ok'; readonly job: string }
@@ -45,8 +45,8 @@ type OnNode =
   | { readonly kind: 'qdevice-daemon-stop' | 'qdevice-daemon-start'; readonly host: string }
 
 type OnHa =
-  | ({ readonly kind: 'disarm-ha'; readonly mode: 'freeze' | 'ignore' } & Of)
-  | ({ readonly kind: 'arm-ha' } & Of)
+  | ({ readonly kind: 'disarm-ha'; readonly mode: 'freeze' | 'ignore' } & InCluster)
+  | ({ readonly kind: 'arm-ha' } & InCluster)
 
 /** Any change that can be made to a lab cluster, represented as data. */
 export type ClusterAction = OnLinks | OnGuest | OnData | OnNode | OnHa

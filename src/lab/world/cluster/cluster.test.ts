@@ -6,11 +6,11 @@ import {
   createWorld,
   findOutlet,
   homeLabWithCluster,
-  relay,
+  sendRelayCommand,
   type World,
 } from '../index.ts'
 import type { ClusterSpec } from './spec.ts'
-import { touchClusters } from './touch.ts'
+import { scheduleClusterSteps } from './touch.ts'
 import type { Cluster, Node } from './types.ts'
 import { viewOf } from './view.ts'
 
@@ -170,8 +170,8 @@ describe('high availability', () => {
     expect(secondsUntil(world, () => service(world, 'vm:101').state === 'recovery')).toBe(120 - 67)
     expect(secondsUntil(world, () => service(world, 'vm:101').state === 'started')).toBe(10)
     expect(node(world, 'pve2').host.state).toBe('hung')
-    relay(world, findOutlet(world, 'strip', 1)!, false)
-    relay(world, findOutlet(world, 'strip', 1)!, true)
+    sendRelayCommand(world, findOutlet(world, 'strip', 1)!, false)
+    sendRelayCommand(world, findOutlet(world, 'strip', 1)!, true)
     pass(world, 120 * S)
     expect(node(world, 'pve2')).toMatchObject({ running: true, quorate: true, lrm: { state: 'wait_for_agent_lock' } })
     expect(cluster(world).ha.nodeStates.pve2).toBe('online')
@@ -255,7 +255,7 @@ describe('high availability', () => {
   test('HA keeps its watchdogs for ten minutes after all its services are set to ignored', () => {
     const world = lab()
     for (const each of cluster(world).ha.services) each.requested = 'ignored'
-    touchClusters(world)
+    scheduleClusterSteps(world)
     const holds = () => cluster(world).nodes.some(({ lrm }) => lrm.state === 'active')
     pass(world, 9 * 60 * S)
     expect([service(world, 'vm:100').state, holds()]).toEqual(['ignored', true])
@@ -283,8 +283,8 @@ describe('journals', () => {
     pass(world, 100 * S)
     does(world, { kind: 'hang', host: 'pve1' })
     pass(world, 10 * S)
-    relay(world, findOutlet(world, 'strip', 2)!, false)
-    relay(world, findOutlet(world, 'strip', 2)!, true)
+    sendRelayCommand(world, findOutlet(world, 'strip', 2)!, false)
+    sendRelayCommand(world, findOutlet(world, 'strip', 2)!, true)
     pass(world, 100 * S)
     // pve3 saw pve1 leave only three seconds before it lost power.
     expect(words(world, 'pve3', -2).join()).not.toContain('Sync left[1]: 1')
@@ -313,8 +313,8 @@ describe('guests, storages and jobs', () => {
   test('guests start in order when their node boots, but not while their storage is offline', () => {
     const world = lab({ guests: homeGuests() })
     does(world, { kind: 'shutdown', host: 'nas' })
-    relay(world, findOutlet(world, 'strip', 0)!, false)
-    relay(world, findOutlet(world, 'strip', 0)!, true)
+    sendRelayCommand(world, findOutlet(world, 'strip', 0)!, false)
+    sendRelayCommand(world, findOutlet(world, 'strip', 0)!, true)
     pass(world, 0)
     expect(cluster(world).guests.map(({ running }) => running)).toEqual([false, false, false, false])
     secondsUntil(world, () => guest(world, 'qemu/3').running)

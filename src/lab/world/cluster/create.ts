@@ -2,7 +2,7 @@ import { findHost } from '../find.ts'
 import type { World } from '../types.ts'
 import { logBoot } from './boot-words.ts'
 import { beginBoot } from './journal.ts'
-import { hears, peerOf } from './membership.ts'
+import { peerOf, receivesFrom } from './membership.ts'
 import { neededVotes, presentVotes } from './quorum.ts'
 import type { ClusterSpec, GuestSpec, NodeSpec } from './spec.ts'
 import type { Cluster, Guest, Node, Service } from './types.ts'
@@ -74,16 +74,16 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
   if (cluster.standalone && nodes.length !== 1)
     throw new RangeError(`${spec.name} is standalone, but has several nodes`)
   for (const guest of guests) mustHaveNode(cluster, guest.node, guest.name)
-  settle(cluster, bornMs)
+  initialiseMembership(cluster, bornMs)
   return cluster
 }
 
 /** Initialises membership, quorum and the LRMs as if the nodes had been connected since they booted. */
-function settle(cluster: Cluster, bornMs: number): void {
+function initialiseMembership(cluster: Cluster, bornMs: number): void {
   for (const node of cluster.nodes) {
     for (const peer of cluster.nodes) {
       if (peer === node) continue
-      const heard = hears(cluster, node, peer)
+      const heard = receivesFrom(cluster, node, peer)
       Object.assign(peerOf(node, peer.name), { heard, heardSinceMs: bornMs, member: heard })
     }
   }

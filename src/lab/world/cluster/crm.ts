@@ -1,8 +1,8 @@
 import type { World } from '../types.ts'
-import { takesGuests } from './guests.ts'
-import { say } from './journal.ts'
+import { canRunGuests } from './guests.ts'
+import { appendJournal } from './journal.ts'
 import { AGENT_LOCK_MS } from './lrm.ts'
-import { arrive, migrationTrouble } from './migration.ts'
+import { migrationErrorOf, moveGuest } from './migration.ts'
 import { stepAt } from './touch.ts'
 import type { Cluster, Guest, Node, NodeState, Service, ServiceState } from './types.ts'
 
@@ -14,15 +14,15 @@ export const MANAGER_LOCK_MS = 120_000
 /**
  * Simulates the cluster resource manager: the election of the master, the node states and the placement of services.
  */
-export function followCrm(world: World, cluster: Cluster): void {
-  const master = followMaster(world, cluster)
+export function stepCrm(world: World, cluster: Cluster): void {
+  const master = electMaster(world, cluster)
   if (master === undefined) return
-  for (const node of cluster.nodes) followNode(world, cluster, master, node)
-  for (const service of cluster.ha.services) followService(world, cluster, master, service)
-  followArmed(world, cluster, master)
+  for (const node of cluster.nodes) updateNodeState(world, cluster, master, node)
+  for (const service of cluster.ha.services) updateService(world, cluster, master, service)
+  completeDisarming(world, cluster, master)
 }
 
-function followMaster(world: World, cluster: Cluster): Node | undefined {
+function electMaster(world: World, cluster: Cluster): Node | undefined {
   const { ha } = cluster
   if (ha.services.length === 0) return undefined
   const present = cluster.nodes.find(({ name }) => name === ha.master)
@@ -40,9 +40,9 @@ function followMaster(world: World, cluster: Cluster): Node | undefined {
   }
   const next = cluster.nodes.find((node) => node.running && node.quorate && isHealthy(node))
   if (next === undefined) return undefined
-  say(world, cluster, next, 'pve-ha-crm', `successfully acquired lock 'ha_manager_lock'`)
-  say(world, cluster, next, 'pve-ha-crm', 'watchdog active')
-  say(world, cluster, next, 'pve-ha-crm', 'status change slave => master')
+  appendJournal(world, cluster, next, 'pve-ha-crm', `successfully acquired lock 'ha_manager_lock'`)
+  appendJournal(world, cluster, next, 'pve-ha-crm', 'watchdog active')
+  appendJournal(world, cluster, next, 'pve-ha-crm', 'status change slave => master')
   ha.master = next.name
   ha.masterHealthy = true
   ha.masterReleased = false
@@ -50,7 +50,7 @@ function followMaster(world: World, cluster: Cluster): Node | undefined {
   return next
 }
 
-function followNode(world: World, cluster: Cluster, master: Node, node: Node): void {
+function updateNodeState(world: World, cluster: Cluster, master: Node, node: Node): void {
   const { ha } = cluster
   const state = ha.nodeStates[node.name] ?? 'online'
   const online = node === master || master.peers[node.name]?.member === true
@@ -80,7 +80,7 @@ function fence(world: World, cluster: Cluster, master: Node, node: Node): void {
   const freeMs = node.lrm.lockMs + AGENT_LOCK_MS
   if (world.nowMs < freeMs) return stepAt(world, cluster, freeMs)
   const acknowledged = `fencing: acknowledged - got agent lock for node '${node.name}'`
-  say(world, cluster, master, 'pve-ha-crm', acknowledged)
+  appendJournal(world, cluster, master, 'pve-ha-crm', acknowledged)
   setNode(world, cluster, master, node, 'unknown')
   for (const service of cluster.ha.services) {
     if (service.node === node.name && service.state === 'fence') {
@@ -89,13 +89,13 @@ function fence(world: World, cluster: Cluster, master: Node, node: Node): void {
   }
 }
 
-function followService(world: World, cluster: Cluster, master: Node, service: Service): void {
+function updateService(world: World, cluster: Cluster, master: Node, service: Service): void {
   const guest = cluster.guests.find(({ id }) => id === service.guest)
-  if (guest === undefined || obey(world, cluster, master, service, guest)) return
+  if (guest === undefined || applyRequestedState(world, cluster, master, service, guest)) return
   if (service.state === 'recovery' || service.state === 'migrate') {
     const doneMs = service.sinceMs + CRM_ROUND_MS
     if (world.nowMs < doneMs) return stepAt(world, cluster, doneMs)
-    const target = service.state === 'migrate' ? nodeToGo(cluster, service) : nodeToRecover(cluster)
+    const target = service.state === 'migrate' ? migrationTarget(cluster, service) : leastLoadedNode(cluster)
     if (target === undefined) {
       // Without a target, a migration is abandoned, whereas a recovery keeps waiting for a node.
       if (service.state === 'migrate') endMigration(world, cluster, master, service, guest)
@@ -103,24 +103,24 @@ function followService(world: World, cluster: Cluster, master: Node, service: Se
     }
     if (service.state === 'recovery') {
       const moves = `from fenced node '${service.node}' to node '${target.name}'`
-      say(world, cluster, master, 'pve-ha-crm', `recover service '${service.sid}' ${moves}`)
+      appendJournal(world, cluster, master, 'pve-ha-crm', `recover service '${service.sid}' ${moves}`)
       const shared = cluster.storages.find(({ name }) => name === guest.storage)?.shared === true
       guest.running = false
       guest.startsAtMs = undefined
       moveTo(service, guest, target)
       return setService(world, cluster, master, service, shared ? 'started' : 'error')
     }
-    if (migrationTrouble(world, cluster, guest, target) === undefined) {
-      arrive(world, cluster, guest, target)
+    if (migrationErrorOf(world, cluster, guest, target) === undefined) {
+      moveGuest(world, cluster, guest, target)
       service.node = target.name
     }
     return endMigration(world, cluster, master, service, guest)
   }
   const node = cluster.nodes.find(({ name }) => name === service.node)
   if (service.state === 'freeze' && cluster.ha.armed === 'armed' && cluster.ha.nodeStates[service.node] === 'online') {
-    if (takesGuests(node)) setService(world, cluster, master, service, 'started')
+    if (canRunGuests(node)) setService(world, cluster, master, service, 'started')
   }
-  if (service.state === 'started' && cluster.ha.armed === 'armed' && takesGuests(node)) {
+  if (service.state === 'started' && cluster.ha.armed === 'armed' && canRunGuests(node)) {
     beginMigration(world, cluster, master, service, guest)
   }
 }
@@ -136,7 +136,10 @@ function beginMigration(world: World, cluster: Cluster, master: Node, service: S
   else if (service.maintenanceNode === service.node) service.maintenanceNode = undefined
   const wanted = service.askedTo ?? (isDrained ? undefined : service.maintenanceNode)
   if ((wanted === undefined && !isDrained) || guest.lock !== undefined) return
-  const target = nodeToRecover(cluster, (name) => name === (wanted ?? name) && guest.haNodes?.includes(name) !== false)
+  const target = leastLoadedNode(
+    cluster,
+    (name) => name === (wanted ?? name) && guest.haNodes?.includes(name) !== false,
+  )
   const roundMs = Math.ceil(Math.max(world.nowMs, service.sinceMs + 1) / CRM_ROUND_MS) * CRM_ROUND_MS
   if (target !== undefined && world.nowMs < roundMs) return stepAt(world, cluster, roundMs)
   service.askedTo = undefined
@@ -151,7 +154,7 @@ function beginMigration(world: World, cluster: Cluster, master: Node, service: S
  * Applies a change of the requested state, including to or from `ignored`, in the manager's next round. Returns whether
  * there is such a change.
  */
-function obey(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): boolean {
+function applyRequestedState(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): boolean {
   const { requested, state } = service
   const isRequested =
     requested === 'ignored' || requested === 'started'
@@ -183,12 +186,12 @@ function moveTo(service: Service, guest: { node: string }, target: Node): void {
   guest.node = target.name
 }
 
-function nodeToGo(cluster: Cluster, service: Service): Node | undefined {
-  return cluster.nodes.find((node) => node.name === service.target && takesGuests(node))
+function migrationTarget(cluster: Cluster, service: Service): Node | undefined {
+  return cluster.nodes.find((node) => node.name === service.target && canRunGuests(node))
 }
 
 /** Returns the online node with the fewest services, or the first such node if there is a tie. */
-function nodeToRecover(cluster: Cluster, isAllowed = (_node: string) => true): Node | undefined {
+function leastLoadedNode(cluster: Cluster, isAllowed = (_node: string) => true): Node | undefined {
   let best: Node | undefined
   const count = (node: Node) => cluster.ha.services.filter((service) => service.node === node.name).length
   for (const node of cluster.nodes) {
@@ -202,7 +205,7 @@ function isHealthy({ muxStopped, stopping }: Node): boolean {
   return !muxStopped && stopping === undefined
 }
 
-function followArmed(world: World, cluster: Cluster, master: Node): void {
+function completeDisarming(world: World, cluster: Cluster, master: Node): void {
   const { ha } = cluster
   if (ha.armed !== 'disarming') return
   // Disarming is deferred while a service is being fenced, recovered or migrated.
@@ -217,13 +220,19 @@ function followArmed(world: World, cluster: Cluster, master: Node): void {
     const state = ha.mode === 'ignore' ? 'ignored' : 'freeze'
     if (service.state !== 'error') setService(world, cluster, master, service, state)
   }
-  say(world, cluster, master, 'pve-ha-crm', 'watchdog closed (disabled)')
+  appendJournal(world, cluster, master, 'pve-ha-crm', 'watchdog closed (disabled)')
 }
 
 function setNode(world: World, cluster: Cluster, master: Node, node: Node, state: NodeState): void {
   const { ha } = cluster
   const before = ha.nodeStates[node.name] ?? 'online'
-  say(world, cluster, master, 'pve-ha-crm', `node '${node.name}': state changed from '${before}' => '${state}'`)
+  appendJournal(
+    world,
+    cluster,
+    master,
+    'pve-ha-crm',
+    `node '${node.name}': state changed from '${before}' => '${state}'`,
+  )
   ha.nodeStates[node.name] = state
   if (state === 'unknown') ha.unknownSinceMs[node.name] = world.nowMs
   cluster.changed = true
@@ -232,7 +241,7 @@ function setNode(world: World, cluster: Cluster, master: Node, node: Node, state
 export function setService(world: World, cluster: Cluster, master: Node, service: Service, state: ServiceState): void {
   const where = state === 'started' ? `  (node = ${service.node})` : ''
   const change = `state changed from '${service.state}' to '${state}'${where}`
-  say(world, cluster, master, 'pve-ha-crm', `service '${service.sid}': ${change}`)
+  appendJournal(world, cluster, master, 'pve-ha-crm', `service '${service.sid}': ${change}`)
   service.state = state
   service.sinceMs = world.nowMs
   cluster.changed = true

@@ -1,4 +1,4 @@
-import { type ActResult, done, refused } from '../actions.ts'
+import { type ActResult, actionDone, actionRefused } from '../actions.ts'
 import type { World } from '../types.ts'
 import type { Cluster } from './types.ts'
 
@@ -6,23 +6,23 @@ import type { Cluster } from './types.ts'
 export function disarmHa(world: World, cluster: Cluster, mode: 'freeze' | 'ignore'): ActResult {
   const { ha } = cluster
   if (!cluster.disarmsHa) {
-    return refused('not-possible-now', `HA of Proxmox ${cluster.version} cannot be disarmed`)
+    return actionRefused('not-possible-now', `HA of Proxmox ${cluster.version} cannot be disarmed`)
   }
-  if (ha.armed !== 'armed') return refused('not-possible-now', `HA in cluster ${cluster.name} is ${ha.armed}`)
+  if (ha.armed !== 'armed') return actionRefused('not-possible-now', `HA in cluster ${cluster.name} is ${ha.armed}`)
   ha.armed = ha.services.length === 0 ? 'disarmed' : 'disarming'
   ha.mode = mode
   ha.armedSinceMs = world.nowMs
-  return done(`HA in cluster ${cluster.name} is being disarmed (${mode})`)
+  return actionDone(`HA in cluster ${cluster.name} is being disarmed (${mode})`)
 }
 
 export function armHa(world: World, cluster: Cluster): ActResult {
   const { ha } = cluster
-  if (ha.armed === 'armed') return refused('not-possible-now', `HA in cluster ${cluster.name} is armed`)
+  if (ha.armed === 'armed') return actionRefused('not-possible-now', `HA in cluster ${cluster.name} is armed`)
   ha.armed = 'armed'
   ha.mode = undefined
   ha.armedSinceMs = world.nowMs
   for (const service of ha.services) {
     if (service.state === 'ignored' && service.requested !== 'ignored') service.state = service.requested
   }
-  return done(`HA in cluster ${cluster.name} is armed`)
+  return actionDone(`HA in cluster ${cluster.name} is armed`)
 }

@@ -1,7 +1,7 @@
 import type { HostState } from '../machines.ts'
 import type { World } from '../types.ts'
 import { logBoot, logEnd, logStop } from './boot-words.ts'
-import { beginBoot, endBoot, presentBoot, say, sync } from './journal.ts'
+import { appendJournal, beginBoot, currentBoot, endBoot, syncJournal } from './journal.ts'
 import { closeWatchdog } from './lrm.ts'
 import { stepAt } from './touch.ts'
 import type { BootEnd, Cluster, Node } from './types.ts'
@@ -15,31 +15,31 @@ const MIN_BOOT_MS = 10_000
 const GUESTS_STOP_MS = 15_000
 
 /** Updates each node to reflect its host's boots, clean shutdowns and crashes. */
-export function followHosts(world: World, cluster: Cluster): void {
+export function syncNodesWithHosts(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) {
     const { host } = node
     if (host.epoch === node.hostEpoch) {
-      if (node.stopping !== undefined) followStop(world, cluster, node)
+      if (node.stopping !== undefined) continueShutdown(world, cluster, node)
       continue
     }
     const before = node.hostState
     node.hostState = host.state
     node.hostEpoch = host.epoch
     cluster.changed = true
-    follow(world, cluster, node, before, host.state)
+    applyHostState(world, cluster, node, before, host.state)
   }
 }
 
-function followStop(world: World, cluster: Cluster, node: Node): void {
+function continueShutdown(world: World, cluster: Cluster, node: Node): void {
   const leavesMs = node.host.sinceMs + Math.min(GUESTS_STOP_MS, node.host.shutdownMs * 0.75)
   if (world.nowMs < leavesMs) stepAt(world, cluster, leavesMs)
   else leave(world, cluster, node)
 }
 
-function follow(world: World, cluster: Cluster, node: Node, before: HostState, now: HostState): void {
+function applyHostState(world: World, cluster: Cluster, node: Node, before: HostState, now: HostState): void {
   switch (now) {
     case 'up':
-      return presentBoot(node)?.endMs === undefined && presentBoot(node) !== undefined
+      return currentBoot(node)?.endMs === undefined && currentBoot(node) !== undefined
         ? revive(world, node)
         : start(world, cluster, node)
     case 'shutting-down':
@@ -51,7 +51,7 @@ function follow(world: World, cluster: Cluster, node: Node, before: HostState, n
     case 'booting':
     case 'standby':
     case 'off':
-      return end(world, cluster, node, before, now === 'booting')
+      return handleHostDown(world, cluster, node, before, now === 'booting')
   }
 }
 
@@ -64,17 +64,17 @@ function start(world: World, cluster: Cluster, node: Node): void {
   node.leftCleanly = false
   node.muxStopped = false
   node.runningKernel = node.newestKernel
-  run(world, node)
+  markRunning(world, node)
 }
 
 /** Resumes a node whose host has recovered from a hang without rebooting. */
 function revive(world: World, node: Node): void {
   node.lrm.starvedSinceMs = undefined
   node.lrm.fenceWords = 0
-  run(world, node)
+  markRunning(world, node)
 }
 
-function run(world: World, node: Node): void {
+function markRunning(world: World, node: Node): void {
   node.running = true
   node.lrm.mode = 'active'
   node.lrm.stampMs = world.nowMs
@@ -86,12 +86,12 @@ function run(world: World, node: Node): void {
 function stopResponding(world: World, node: Node, state: 'hung' | 'wedged'): void {
   node.stopping = undefined
   if (!node.running) return
-  goes(world, node)
+  markNotRunning(world, node)
   // The kernel is still running but the watchdog is no longer fed, so it will reset the node.
   if (state === 'wedged' && node.lrm.state === 'active') node.lrm.starvedSinceMs ??= world.nowMs
 }
 
-function goes(world: World, node: Node): void {
+function markNotRunning(world: World, node: Node): void {
   if (node.quorate) node.lrm.stampMs = world.nowMs
   if (node.lrm.state === 'active' && node.quorate) node.lrm.lockMs = world.nowMs
   node.running = false
@@ -130,28 +130,28 @@ function moveServices(world: World, cluster: Cluster, node: Node): void {
 /** Releases the node's locks and leaves the cluster cleanly. */
 function leave(world: World, cluster: Cluster, node: Node): void {
   if (cluster.ha.master === node.name) {
-    say(world, cluster, node, 'pve-ha-crm', 'voluntary release CRM lock')
+    appendJournal(world, cluster, node, 'pve-ha-crm', 'voluntary release CRM lock')
     cluster.ha.masterReleased = true
   }
   closeWatchdog(world, cluster, node)
   node.stopping = undefined
   node.leftCleanly = true
-  goes(world, node)
+  markNotRunning(world, node)
   cluster.changed = true
 }
 
-function end(world: World, cluster: Cluster, node: Node, before: HostState, boots: boolean): void {
+function handleHostDown(world: World, cluster: Cluster, node: Node, before: HostState, boots: boolean): void {
   const clean = before === 'shutting-down' && node.hostState !== 'off'
   const stopped: BootEnd = boots ? 'clean-reboot' : 'clean-shutdown'
-  if (presentBoot(node)?.endMs === undefined) {
+  if (currentBoot(node)?.endMs === undefined) {
     if (clean) {
       logEnd(world, cluster, node, boots)
-      sync(world, node)
+      syncJournal(world, node)
     }
     endBoot(world, node, !clean)
     node.lastEnd = clean ? stopped : 'abrupt'
   }
-  if (node.running) goes(world, node)
+  if (node.running) markNotRunning(world, node)
   node.stopping = undefined
   if (!clean) node.leftCleanly = false
   const { lrm } = node

@@ -1,6 +1,6 @@
-import { type ActResult, done, refused } from '../actions.ts'
+import { type ActResult, actionDone, actionRefused } from '../actions.ts'
 import type { World } from '../types.ts'
-import { say } from './journal.ts'
+import { appendJournal } from './journal.ts'
 import { stepAt } from './touch.ts'
 import type { Cluster, Guest, GuestSystem } from './types.ts'
 
@@ -39,7 +39,8 @@ export function hasDriver(guest: Guest): boolean {
 
 /** Hangs a VM. `panicS` is the kernel's `panic` setting in seconds; with 0 the kernel never reboots itself. */
 export function hangGuest(world: World, guest: Guest, panicS = 0): ActResult {
-  if (guest.type !== 'qemu' || !guest.running) return refused('not-possible-now', `${guest.id} is not a running VM`)
+  if (guest.type !== 'qemu' || !guest.running)
+    return actionRefused('not-possible-now', `${guest.id} is not a running VM`)
   const system = systemOf(guest)
   const isArmed = hasDriver(guest) && system.feeder !== undefined
   system.frozen ??= {
@@ -47,7 +48,7 @@ export function hangGuest(world: World, guest: Guest, panicS = 0): ActResult {
     expiresMs: isArmed ? world.nowMs + WATCHDOG_TIMEOUT_S * 1000 : undefined,
     rebootsMs: panicS > 0 ? world.nowMs + panicS * 1000 : undefined,
   }
-  return done(`${guest.id} hangs${isArmed ? `; its watchdog expires in ${WATCHDOG_TIMEOUT_S} s` : ''}`)
+  return actionDone(`${guest.id} hangs${isArmed ? `; its watchdog expires in ${WATCHDOG_TIMEOUT_S} s` : ''}`)
 }
 
 /** Resets a VM. The QEMU process keeps its PID and uptime, and sends the RESET event more than once. */
@@ -59,7 +60,7 @@ export function resetGuest(world: World, cluster: Cluster, guest: Guest, byWatch
   stepAt(world, cluster, world.nowMs + BOOT_MS)
 }
 
-export function followGuestSystems(world: World, cluster: Cluster): void {
+export function stepGuestSystems(world: World, cluster: Cluster): void {
   const isDue = (atMs: number | undefined) => {
     if (atMs !== undefined && atMs > world.nowMs) stepAt(world, cluster, atMs)
     return atMs !== undefined && atMs <= world.nowMs
@@ -91,5 +92,6 @@ function expire(world: World, cluster: Cluster, guest: Guest): void {
 
 function logEvent(world: World, cluster: Cluster, guest: Guest, event: string): void {
   const node = cluster.nodes.find(({ name }) => name === guest.node)
-  if (node?.logsQemuEvents === true) say(world, cluster, node, 'qmeventd', `${guest.vmid}: got QMP event: ${event}`)
+  if (node?.logsQemuEvents === true)
+    appendJournal(world, cluster, node, 'qmeventd', `${guest.vmid}: got QMP event: ${event}`)
 }

@@ -1,5 +1,5 @@
 import type { World } from '../types.ts'
-import { say } from './journal.ts'
+import { appendJournal } from './journal.ts'
 import { storageActive } from './storage.ts'
 import { addTask } from './tasks.ts'
 import { stepAt } from './touch.ts'
@@ -7,14 +7,14 @@ import type { Cluster, Guest, Node } from './types.ts'
 
 /** The delay before a booted node begins to start its onboot guests, one after the other. */
 export const AUTOSTART_MS = 10_000
-const BETWEEN_MS = 5_000
+const AUTOSTART_SPACING_MS = 5_000
 export const START_MS = 5_000
 
 /** Starts the guests that are due to start because of onboot, HA or a request. */
-export function followGuests(world: World, cluster: Cluster): void {
+export function stepGuests(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) autostart(world, cluster, node)
   for (const guest of cluster.guests) {
-    byHa(world, cluster, guest)
+    startByHa(world, cluster, guest)
     if (guest.startsAtMs === undefined) continue
     if (world.nowMs < guest.startsAtMs) stepAt(world, cluster, guest.startsAtMs)
     else runGuest(world, cluster, guest)
@@ -23,29 +23,29 @@ export function followGuests(world: World, cluster: Cluster): void {
 
 /** Starts the onboot guests in `startup` order, once per boot and only with quorum. HA guests are left to HA. */
 function autostart(world: World, cluster: Cluster, node: Node): void {
-  if (!takesGuests(node) || !node.quorate || node.autostarted === node.bootCount) return
+  if (!canRunGuests(node) || !node.quorate || node.autostarted === node.bootCount) return
   const atMs = Math.max(node.bootedMs, node.quorumSinceMs) + AUTOSTART_MS
   if (world.nowMs < atMs) return stepAt(world, cluster, atMs)
   node.autostarted = node.bootCount
   const waiting = cluster.guests
-    .filter((guest) => guest.node === node.name && guest.onboot && !guest.template && !managed(cluster, guest))
+    .filter((guest) => guest.node === node.name && guest.onboot && !guest.template && !isHaManaged(cluster, guest))
     .toSorted((a, b) => orderOf(a) - orderOf(b) || a.vmid - b.vmid)
   const lines: string[] = []
   waiting.forEach((guest, index) => {
     if (guest.running) return
-    guest.startsAtMs = world.nowMs + START_MS + index * BETWEEN_MS
+    guest.startsAtMs = world.nowMs + START_MS + index * AUTOSTART_SPACING_MS
     guest.startsWithNode = true
-    lines.push(`Starting ${wordOf(guest)}`)
+    lines.push(`Starting ${guestLabel(guest)}`)
   })
-  const forMs = START_MS + waiting.length * BETWEEN_MS
+  const forMs = START_MS + waiting.length * AUTOSTART_SPACING_MS
   addTask(world, cluster, { node: node.name, type: 'startall', id: '', forMs, lines })
   cluster.changed = true
 }
 
-const wordOf = ({ type, vmid }: Guest) => `${type === 'lxc' ? 'CT' : 'VM'} ${vmid}`
+const guestLabel = ({ type, vmid }: Guest) => `${type === 'lxc' ? 'CT' : 'VM'} ${vmid}`
 
 /** Reports whether a node can run guests, which it cannot while it is down or shutting down. */
-export function takesGuests(node: Node | undefined): node is Node {
+export function canRunGuests(node: Node | undefined): node is Node {
   return node?.running === true && node.stopping === undefined
 }
 
@@ -55,32 +55,32 @@ function orderOf(guest: Guest): number {
 }
 
 /** Reports whether HA manages a guest. It manages none while it is disarmed with `ignore`. */
-export function managed(cluster: Cluster, guest: Guest): boolean {
+export function isHaManaged(cluster: Cluster, guest: Guest): boolean {
   if (cluster.ha.mode === 'ignore') return false
   return cluster.ha.services.some((service) => service.guest === guest.id && service.requested !== 'ignored')
 }
 
-function byHa(world: World, cluster: Cluster, guest: Guest): void {
+function startByHa(world: World, cluster: Cluster, guest: Guest): void {
   const service = cluster.ha.services.find((one) => one.guest === guest.id)
   if (service?.state !== 'started' || service.requested !== 'started') return
   if (guest.running || guest.startsAtMs !== undefined) return
   const node = cluster.nodes.find(({ name }) => name === guest.node)
-  if (!takesGuests(node) || node.lrm.state !== 'active') return
+  if (!canRunGuests(node) || node.lrm.state !== 'active') return
   guest.startsAtMs = world.nowMs + START_MS
-  say(world, cluster, node, 'pve-ha-lrm', `starting service ${service.sid}`)
+  appendJournal(world, cluster, node, 'pve-ha-lrm', `starting service ${service.sid}`)
 }
 
 function runGuest(world: World, cluster: Cluster, guest: Guest): void {
   guest.startsAtMs = undefined
   const node = cluster.nodes.find(({ name }) => name === guest.node)
-  if (!takesGuests(node) || guest.running) return
-  const trouble = startTrouble(world, cluster, node, guest)
-  const user = managed(cluster, guest) || guest.startsWithNode ? 'root@pam' : 'watchdog@pve'
+  if (!canRunGuests(node) || guest.running) return
+  const trouble = startErrorOf(world, cluster, node, guest)
+  const user = isHaManaged(cluster, guest) || guest.startsWithNode ? 'root@pam' : 'watchdog@pve'
   const type = guest.type === 'qemu' ? 'qmstart' : 'vzstart'
   addTask(world, cluster, { node: node.name, type, id: `${guest.vmid}`, user, forMs: 0, endsAs: trouble ?? 'OK' })
   if (guest.startsWithNode && trouble !== undefined) {
     const all = cluster.tasks.findLast((task) => task.type === 'startall' && task.node === node.name)
-    all?.lines.push(`Starting ${wordOf(guest)} failed: ${trouble}`)
+    all?.lines.push(`Starting ${guestLabel(guest)} failed: ${trouble}`)
   }
   guest.startsWithNode = false
   cluster.changed = true
@@ -94,14 +94,15 @@ function runGuest(world: World, cluster: Cluster, guest: Guest): void {
 }
 
 /** Returns the error of a task that fails because the guest is locked (`check_lock` in PVE/AbstractConfig.pm). */
-export function lockedWords({ type, lock }: Guest): string {
+export function lockedMessage({ type, lock }: Guest): string {
   return `${type === 'qemu' ? 'VM' : 'CT'} is locked (${lock})`
 }
 
 /** Returns the reason why the guest cannot start on this node, or undefined if it can. */
-export function startTrouble(world: World, cluster: Cluster, node: Node, guest: Guest): string | undefined {
+export function startErrorOf(world: World, cluster: Cluster, node: Node, guest: Guest): string | undefined {
   // HA starts guests with --skiplock, and a hibernated guest resumes despite its lock.
-  if (guest.lock !== undefined && guest.lock !== 'suspended' && !managed(cluster, guest)) return lockedWords(guest)
+  if (guest.lock !== undefined && guest.lock !== 'suspended' && !isHaManaged(cluster, guest))
+    return lockedMessage(guest)
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   if (storage !== undefined && !storageActive(world, storage, node)) return `storage '${storage.name}' is not online`
   return undefined

@@ -26,7 +26,14 @@ const PIDS: Readonly<Record<string, number>> = {
 export const LRM_PID = 144
 
 /** Appends a line to the journal of a running node. Timestamps never decrease. */
-export function say(world: World, cluster: Cluster, node: Node, who: string, text: string, atMs = world.nowMs): void {
+export function appendJournal(
+  world: World,
+  cluster: Cluster,
+  node: Node,
+  who: string,
+  text: string,
+  atMs = world.nowMs,
+): void {
   if (!cluster.keepsJournals) return
   const boot = node.boots.at(-1)
   if (boot === undefined || boot.endMs !== undefined) return
@@ -39,7 +46,7 @@ export function say(world: World, cluster: Cluster, node: Node, who: string, tex
 }
 
 /** Marks all journal lines so far as written to disk, as a clean shutdown or an explicit sync does. */
-export function sync(world: World, node: Node): void {
+export function syncJournal(world: World, node: Node): void {
   const boot = node.boots.at(-1)
   if (boot !== undefined) boot.syncedMs = world.nowMs
 }
@@ -61,7 +68,7 @@ export function endBoot(world: World, node: Node, abrupt: boolean): void {
   while ((boot.lines.at(-1)?.atMs ?? 0) > keptMs) boot.lines.pop()
 }
 
-export function presentBoot(node: Node): Boot | undefined {
+export function currentBoot(node: Node): Boot | undefined {
   return node.boots.at(-1)
 }
 

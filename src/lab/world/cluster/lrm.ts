@@ -1,6 +1,6 @@
 import { boot } from '../hosts.ts'
 import type { World } from '../types.ts'
-import { LRM_PID, say, sync } from './journal.ts'
+import { appendJournal, LRM_PID, syncJournal } from './journal.ts'
 import { LEAVE_MS } from './membership.ts'
 import { stepAt } from './touch.ts'
 import type { Cluster, LrmState, Node } from './types.ts'
@@ -22,14 +22,14 @@ export const DEVICE_RESETS_MS = 71_000
 export const MUX_STOPPED_RESETS_MS = 10_000
 
 /** Simulates each node's LRM and its watchdog, including a reset. */
-export function followLrms(world: World, cluster: Cluster): void {
+export function stepLrms(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) {
-    if (node.running) followState(world, cluster, node)
-    followWatchdog(world, cluster, node)
+    if (node.running) updateLrmState(world, cluster, node)
+    stepWatchdog(world, cluster, node)
   }
 }
 
-function followState(world: World, cluster: Cluster, node: Node): void {
+function updateLrmState(world: World, cluster: Cluster, node: Node): void {
   const { lrm } = node
   if (node.muxStopped) return
   switch (lrm.state) {
@@ -39,7 +39,7 @@ function followState(world: World, cluster: Cluster, node: Node): void {
       if (!node.quorate) return
       lrm.starvedSinceMs = undefined
       lrm.fenceWords = 0
-      return become(world, cluster, node, 'active')
+      return setLrmState(world, cluster, node, 'active')
     default:
       return whileIdle(world, cluster, node)
   }
@@ -54,8 +54,8 @@ function whileActive(world: World, cluster: Cluster, node: Node): void {
     const lostMs = node.quorumSinceMs + LRM_ROUND_MS
     if (world.nowMs < lostMs) return stepAt(world, cluster, lostMs)
     const lost = `lost lock 'ha_agent_${node.name}_lock - cfs lock update failed - Permission denied`
-    say(world, cluster, node, 'pve-ha-lrm', lost)
-    return become(world, cluster, node, 'lost_agent_lock')
+    appendJournal(world, cluster, node, 'pve-ha-lrm', lost)
+    return setLrmState(world, cluster, node, 'lost_agent_lock')
   }
   lrm.starvedSinceMs = undefined
   lrm.fenceWords = 0
@@ -74,10 +74,10 @@ function whileActive(world: World, cluster: Cluster, node: Node): void {
 export function closeWatchdog(world: World, cluster: Cluster, node: Node): void {
   const { lrm } = node
   if (lrm.state !== 'active' && lrm.state !== 'lost_agent_lock') return
-  say(world, cluster, node, 'pve-ha-lrm', 'watchdog closed (disabled)')
+  appendJournal(world, cluster, node, 'pve-ha-lrm', 'watchdog closed (disabled)')
   lrm.starvedSinceMs = undefined
   lrm.lockMs = Number.NEGATIVE_INFINITY
-  become(world, cluster, node, 'wait_for_agent_lock')
+  setLrmState(world, cluster, node, 'wait_for_agent_lock')
 }
 
 function whileIdle(world: World, cluster: Cluster, node: Node): void {
@@ -96,14 +96,14 @@ function whileIdle(world: World, cluster: Cluster, node: Node): void {
   lrm.waitsSinceMs ??= world.nowMs
   const activeMs = lrm.waitsSinceMs + LRM_ROUND_MS
   if (world.nowMs < activeMs) return stepAt(world, cluster, activeMs)
-  say(world, cluster, node, 'pve-ha-lrm', `successfully acquired lock 'ha_agent_${node.name}_lock'`)
-  say(world, cluster, node, 'watchdog-mux', `added new client (PID ${LRM_PID}) to watch`)
-  say(world, cluster, node, 'pve-ha-lrm', 'watchdog active')
-  become(world, cluster, node, 'active')
+  appendJournal(world, cluster, node, 'pve-ha-lrm', `successfully acquired lock 'ha_agent_${node.name}_lock'`)
+  appendJournal(world, cluster, node, 'watchdog-mux', `added new client (PID ${LRM_PID}) to watch`)
+  appendJournal(world, cluster, node, 'pve-ha-lrm', 'watchdog active')
+  setLrmState(world, cluster, node, 'active')
 }
 
-function become(world: World, cluster: Cluster, node: Node, state: LrmState): void {
-  say(world, cluster, node, 'pve-ha-lrm', `status change ${node.lrm.state} => ${state}`)
+function setLrmState(world: World, cluster: Cluster, node: Node, state: LrmState): void {
+  appendJournal(world, cluster, node, 'pve-ha-lrm', `status change ${node.lrm.state} => ${state}`)
   node.lrm.state = state
   node.lrm.sinceMs = world.nowMs
   node.lrm.waitsSinceMs = undefined
@@ -122,7 +122,7 @@ function hasConfigured(cluster: Cluster, node: Node): boolean {
 }
 
 /** Advances the countdown of an unfed watchdog. Each step is logged once, and the last step resets the node. */
-function followWatchdog(world: World, cluster: Cluster, node: Node): void {
+function stepWatchdog(world: World, cluster: Cluster, node: Node): void {
   const { lrm, host } = node
   // softdog runs inside the kernel, so it cannot reset a machine whose kernel has hung.
   const kernelRuns = host.state === 'up' || host.state === 'wedged' || host.state === 'shutting-down'
@@ -144,15 +144,15 @@ function followWatchdog(world: World, cluster: Cluster, node: Node): void {
 function logFence(world: World, cluster: Cluster, node: Node, word: number): void {
   const old = cluster.version !== '9.2'
   const client = old ? 'client' : `client (PID ${LRM_PID})`
-  const mux = (text: string) => say(world, cluster, node, 'watchdog-mux', text)
+  const mux = (text: string) => appendJournal(world, cluster, node, 'watchdog-mux', text)
   // Before version 9 there is no warning, and these lines are not synced to disk.
   if (word === 1 && !old) mux(`${client} watchdog is about to expire`)
   if (word === 2) mux(`${client} watchdog expired - disable watchdog updates`)
   if (word === 3) {
     mux('exit watchdog-mux with active connections')
-    say(world, cluster, node, 'kernel', 'watchdog: watchdog0: watchdog did not stop!')
+    appendJournal(world, cluster, node, 'kernel', 'watchdog: watchdog0: watchdog did not stop!')
   }
-  if (!old) sync(world, node)
+  if (!old) syncJournal(world, node)
 }
 
 function reset(world: World, cluster: Cluster, node: Node): void {

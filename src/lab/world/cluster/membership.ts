@@ -1,5 +1,5 @@
 import type { World } from '../types.ts'
-import { say } from './journal.ts'
+import { appendJournal } from './journal.ts'
 import { stepAt } from './touch.ts'
 import type { Cluster, Node, Peer } from './types.ts'
 
@@ -14,7 +14,7 @@ export const JOIN_MS = 3_000
  * Reports whether messages from `peer` reach `node`. corosync uses the hosts' network, and single links can also be
  * cut.
  */
-export function hears(cluster: Cluster, node: Node, peer: Node): boolean {
+export function receivesFrom(cluster: Cluster, node: Node, peer: Node): boolean {
   if (!node.running || !peer.running || node.host.netCut || peer.host.netCut) return false
   return !cluster.cutLinks.has(`${peer.name}>${node.name}`)
 }
@@ -33,23 +33,23 @@ export function membersOf(cluster: Cluster, node: Node): readonly Node[] {
  * Updates each node's view of the membership. If a link is cut in one direction, only the node that receives nothing
  * drops its peer. Real corosync does this for a few seconds, and it is the harder case for a guard.
  */
-export function followMembership(world: World, cluster: Cluster): void {
+export function updateMembership(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) {
     if (!node.running) continue
     const joined: Node[] = []
     const left: Node[] = []
     for (const peer of cluster.nodes) {
       if (peer === node) continue
-      const flipped = followPeer(world, cluster, node, peer)
+      const flipped = updatePeer(world, cluster, node, peer)
       if (flipped) (peerOf(node, peer.name).member ? joined : left).push(peer)
     }
     if (joined.length + left.length > 0) logMembership(world, cluster, node, joined, left)
   }
 }
 
-function followPeer(world: World, cluster: Cluster, node: Node, peer: Node): boolean {
+function updatePeer(world: World, cluster: Cluster, node: Node, peer: Node): boolean {
   const known = peerOf(node, peer.name)
-  const heard = hears(cluster, node, peer)
+  const heard = receivesFrom(cluster, node, peer)
   if (heard !== known.heard) {
     known.heard = heard
     known.heardSinceMs = world.nowMs
@@ -78,7 +78,7 @@ function logMembership(
   joined: readonly Node[],
   left: readonly Node[],
 ): void {
-  const report = (text: string, atMs?: number) => say(world, cluster, node, 'corosync', text, atMs)
+  const report = (text: string, atMs?: number) => appendJournal(world, cluster, node, 'corosync', text, atMs)
   const ids = (nodes: readonly Node[]) => nodes.map(({ id }) => id).join(' ')
   cluster.ring += 4
   for (const { id } of left) report(`  [KNET  ] link: host: ${id} link: 0 is down`, world.nowMs - 5_000)

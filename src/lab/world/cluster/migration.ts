@@ -1,5 +1,5 @@
 import type { World } from '../types.ts'
-import { START_MS, takesGuests } from './guests.ts'
+import { canRunGuests, START_MS } from './guests.ts'
 import { storageActive } from './storage.ts'
 import { stepAt } from './touch.ts'
 import type { Cluster, Guest, Node, Task } from './types.ts'
@@ -10,9 +10,9 @@ export const MIGRATION_MS = 20_000
  * Returns the reason why a migration would fail, whether HA or a user started it (PVE/QemuMigrate.pm,
  * PVE/LXC/Migrate.pm).
  */
-export function migrationTrouble(world: World, cluster: Cluster, guest: Guest, target: Node): string | undefined {
+export function migrationErrorOf(world: World, cluster: Cluster, guest: Guest, target: Node): string | undefined {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
-  if (!takesGuests(target)) return `Can't connect to destination address using public key`
+  if (!canRunGuests(target)) return `Can't connect to destination address using public key`
   if (guest.passthrough) {
     return guest.type === 'qemu'
       ? `can't migrate VM which uses local devices: hostpci0`
@@ -40,7 +40,7 @@ function endMigration(task: Task, trouble: string | undefined): void {
 }
 
 /** Moves a guest to its target and reverses its replication. A VM keeps running, whereas a container is restarted. */
-export function arrive(world: World, cluster: Cluster, guest: Guest, target: Node): void {
+export function moveGuest(world: World, cluster: Cluster, guest: Guest, target: Node): void {
   for (const job of cluster.replications) {
     if (job.guest === guest.id && job.target === target.name) Object.assign(job, { target: guest.node })
   }
@@ -54,7 +54,7 @@ export function arrive(world: World, cluster: Cluster, guest: Guest, target: Nod
  * Completes the migrations of non-HA guests that were started through the API. If the node dies, the guest stays
  * locked.
  */
-export function followMigrations(world: World, cluster: Cluster): void {
+export function stepMigrations(world: World, cluster: Cluster): void {
   for (const guest of cluster.guests) {
     if (guest.migration === undefined) continue
     const { task, target } = guest.migration
@@ -66,8 +66,8 @@ export function followMigrations(world: World, cluster: Cluster): void {
     cluster.changed = true
     if (task.endMs !== undefined) continue
     task.endMs = world.nowMs
-    endMigration(task, migrationTrouble(world, cluster, guest, target))
+    endMigration(task, migrationErrorOf(world, cluster, guest, target))
     guest.lock = undefined
-    if (task.status === 'OK') arrive(world, cluster, guest, target)
+    if (task.status === 'OK') moveGuest(world, cluster, guest, target)
   }
 }

@@ -1,5 +1,5 @@
 import type { World } from '../types.ts'
-import type { Cluster, LrmView, Node, NodeState, Picture } from './types.ts'
+import type { Cluster, ClusterFsSnapshot, LrmView, Node, NodeState } from './types.ts'
 
 /** The approximate interval at which the HA daemons write their timestamps to the cluster file system. */
 const STAMP_MS = 5_000
@@ -19,7 +19,7 @@ function latest(world: World, offsetMs: number): number {
 }
 
 /** Returns a snapshot of the cluster file system's current contents. */
-export function takePicture(world: World, cluster: Cluster): Picture {
+export function takeClusterSnapshot(world: World, cluster: Cluster): ClusterFsSnapshot {
   const { ha } = cluster
   return {
     atMs: world.nowMs,

@@ -1,7 +1,7 @@
 import type { World } from '../types.ts'
-import { say } from './journal.ts'
+import { appendJournal } from './journal.ts'
 import { membersOf } from './membership.ts'
-import { takePicture } from './picture.ts'
+import { takeClusterSnapshot } from './picture.ts'
 import type { Cluster, Node } from './types.ts'
 
 /**
@@ -24,7 +24,7 @@ export function neededVotes(cluster: Cluster): number {
 /** Returns the votes that this node counts, including the QDevice's if it votes for this node. */
 export function presentVotes(cluster: Cluster, node: Node): number {
   const votes = membersOf(cluster, node).reduce((sum, member) => sum + member.votes, 0)
-  return votes + (getsQdevice(cluster, node) ? qdeviceVotes(cluster) : 0)
+  return votes + (hasQdeviceVote(cluster, node) ? qdeviceVotes(cluster) : 0)
 }
 
 export function reachesQdevice(cluster: Cluster, node: Node): boolean {
@@ -33,7 +33,7 @@ export function reachesQdevice(cluster: Cluster, node: Node): boolean {
 }
 
 /** The QDevice votes for exactly one partition: the largest, or in a tie the one with the lowest node ID. */
-function getsQdevice(cluster: Cluster, node: Node): boolean {
+function hasQdeviceVote(cluster: Cluster, node: Node): boolean {
   if (!reachesQdevice(cluster, node)) return false
   let best: Node | undefined
   for (const other of cluster.nodes) {
@@ -47,7 +47,7 @@ function getsQdevice(cluster: Cluster, node: Node): boolean {
 /**
  * Updates each node's quorum from its own vote count. Without quorum, its view of the cluster file system is frozen.
  */
-export function followQuorum(world: World, cluster: Cluster): void {
+export function updateQuorum(world: World, cluster: Cluster): void {
   const needed = neededVotes(cluster)
   for (const node of cluster.nodes) {
     const quorate = node.running && presentVotes(cluster, node) >= needed
@@ -62,7 +62,7 @@ export function followQuorum(world: World, cluster: Cluster): void {
 }
 
 function loseQuorum(world: World, cluster: Cluster, node: Node): void {
-  node.picture = takePicture(world, cluster)
+  node.picture = takeClusterSnapshot(world, cluster)
   node.lrm.stampMs = world.nowMs
 }
 
@@ -71,8 +71,8 @@ function logQuorum(world: World, cluster: Cluster, node: Node): void {
   const rest = node.quorate ? '' : ' provide any services.'
   const members = membersOf(cluster, node)
   const processes = members.map(({ id }) => `${id}/74`).join(', ')
-  const corosync = (text: string) => say(world, cluster, node, 'corosync', text)
-  const pmxcfs = (text: string) => say(world, cluster, node, 'pmxcfs', text)
+  const corosync = (text: string) => appendJournal(world, cluster, node, 'corosync', text)
+  const pmxcfs = (text: string) => appendJournal(world, cluster, node, 'pmxcfs', text)
   corosync(`  [QUORUM] This node is within the ${component}${rest}`)
   corosync(`  [QUORUM] Members[${members.length}]: ${members.map(({ id }) => id).join(' ')}`)
   corosync('  [MAIN  ] Completed service synchronization, ready to provide service.')
@@ -94,7 +94,7 @@ function logQuorum(world: World, cluster: Cluster, node: Node): void {
  * reset.
  */
 function logManagerLost(world: World, cluster: Cluster, node: Node): void {
-  const crm = (text: string) => say(world, cluster, node, 'pve-ha-crm', text)
+  const crm = (text: string) => appendJournal(world, cluster, node, 'pve-ha-crm', text)
   crm("lost lock 'ha_manager_lock - cfs lock update failed - Permission denied")
   crm('status change master => lost_manager_lock')
   crm('watchdog closed (disabled)')

@@ -4,7 +4,7 @@ import type { Cluster, Replication } from './types.ts'
 /**
  * Updates the health of each job. A job is healthy while its source is running, has quorum and can reach its target.
  */
-export function followReplications(world: World, cluster: Cluster): void {
+export function updateReplications(world: World, cluster: Cluster): void {
   for (const job of cluster.replications) {
     if (job.disabled === true) continue
     const healthy = isHealthy(cluster, job)

@@ -1,14 +1,14 @@
 import type { World } from '../types.ts'
-import { followCrm } from './crm.ts'
-import { followHosts } from './follow-hosts.ts'
-import { followGuestSystems } from './guest-system.ts'
-import { followGuests } from './guests.ts'
-import { followLrms } from './lrm.ts'
-import { followMembership } from './membership.ts'
-import { followMigrations } from './migration.ts'
-import { followQuorum } from './quorum.ts'
-import { followReplications } from './replications.ts'
-import { followTasks } from './tasks.ts'
+import { stepCrm } from './crm.ts'
+import { syncNodesWithHosts } from './follow-hosts.ts'
+import { stepGuestSystems } from './guest-system.ts'
+import { stepGuests } from './guests.ts'
+import { stepLrms } from './lrm.ts'
+import { updateMembership } from './membership.ts'
+import { stepMigrations } from './migration.ts'
+import { updateQuorum } from './quorum.ts'
+import { updateReplications } from './replications.ts'
+import { stepTasks } from './tasks.ts'
 import type { Cluster } from './types.ts'
 
 /** One change can trigger another, so a step takes several rounds. No real chain comes close to this limit. */
@@ -22,16 +22,16 @@ export function stepCluster(world: World, cluster: Cluster): void {
   cluster.nextMs = undefined
   for (let round = 0; round < MAX_ROUNDS; round += 1) {
     cluster.changed = false
-    followHosts(world, cluster)
-    followMembership(world, cluster)
-    followQuorum(world, cluster)
-    followLrms(world, cluster)
-    followCrm(world, cluster)
-    followMigrations(world, cluster)
-    followGuests(world, cluster)
-    followGuestSystems(world, cluster)
-    followTasks(world, cluster)
-    followReplications(world, cluster)
+    syncNodesWithHosts(world, cluster)
+    updateMembership(world, cluster)
+    updateQuorum(world, cluster)
+    stepLrms(world, cluster)
+    stepCrm(world, cluster)
+    stepMigrations(world, cluster)
+    stepGuests(world, cluster)
+    stepGuestSystems(world, cluster)
+    stepTasks(world, cluster)
+    updateReplications(world, cluster)
     if (!cluster.changed) return
   }
   throw new RangeError(`the cluster ${cluster.name} does not reach a stable state`)

@@ -39,7 +39,7 @@ export function addTask(world: World, cluster: Cluster, request: TaskRequest): T
 }
 
 /** Ends the tasks that have finished or whose node has gone down. */
-export function followTasks(world: World, cluster: Cluster): void {
+export function stepTasks(world: World, cluster: Cluster): void {
   for (const task of cluster.tasks) {
     if (task.endMs !== undefined) continue
     const node = cluster.nodes.find(({ name }) => name === task.node)

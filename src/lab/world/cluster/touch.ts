@@ -3,7 +3,7 @@ import type { World } from '../types.ts'
 import type { Cluster } from './types.ts'
 
 /** Schedules an immediate step of every cluster. Call this after a host or a link has changed. */
-export function touchClusters(world: World): void {
+export function scheduleClusterSteps(world: World): void {
   for (const cluster of world.clusters) stepAt(world, cluster, world.nowMs)
 }
 

@@ -54,7 +54,7 @@ export type Boot = {
 export type BootEnd = 'clean-reboot' | 'clean-shutdown' | 'abrupt'
 
 /** A snapshot of the cluster file system from when a node lost quorum. The node keeps reporting this state. */
-export type Picture = {
+export type ClusterFsSnapshot = {
   readonly atMs: number
   readonly guestNodes: Readonly<Record<string, string>>
   readonly services: readonly ServiceView[]
@@ -90,7 +90,7 @@ export type Node = {
   readonly peers: Record<string, Peer>
   quorate: boolean
   quorumSinceMs: number
-  picture: Picture | undefined
+  picture: ClusterFsSnapshot | undefined
   readonly lrm: Lrm
   readonly boots: Boot[]
   bootCount: number

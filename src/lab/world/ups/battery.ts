@@ -18,7 +18,7 @@ export function chargeOf(world: World, ups: Ups): number {
 }
 
 /** Updates the stored charge. Call this before changing anything that affects the rate of charge or discharge. */
-export function settle(world: World, ups: Ups): void {
+export function updateCharge(world: World, ups: Ups): void {
   ups.chargeWattMs = chargeOf(world, ups)
   ups.meteredAtMs = world.nowMs
 }
@@ -33,19 +33,19 @@ export function upsOfHost(world: World, { name }: Host): Ups | undefined {
 }
 
 /** Recomputes the load of a UPS. `wattsOf` is a parameter to avoid a circular import with the meter. */
-export function loadUps(world: World, ups: Ups | undefined, wattsOf: (host: Host) => number): void {
+export function updateUpsLoad(world: World, ups: Ups | undefined, wattsOf: (host: Host) => number): void {
   if (ups === undefined) return
   const byStrips = ups.strips.flatMap(({ outlets }) => outlets).reduce((sum, { watts }) => sum + watts, 0)
   const direct = world.hosts.filter((host) => host.supplies.length === 0 && ups.hosts.includes(host.name))
   const loadWatts = direct.reduce((sum, host) => sum + wattsOf(host), ups.baseWatts + byStrips)
   if (loadWatts === ups.loadWatts) return
-  settle(world, ups)
+  updateCharge(world, ups)
   ups.loadWatts = loadWatts
-  reckonEnd(world, ups)
+  scheduleBatteryEmpty(world, ups)
 }
 
 /** Schedules the event for when the battery will be empty at the current load. */
-export function reckonEnd(world: World, ups: Ups): void {
+export function scheduleBatteryEmpty(world: World, ups: Ups): void {
   ups.epoch += 1
   if (hasMains(world, ups) || !ups.output) return
   const leftMs = Math.ceil(chargeOf(world, ups) / ups.loadWatts)

@@ -1,8 +1,8 @@
-import { followPower } from '../hosts.ts'
+import { updateHostPower } from '../hosts.ts'
 import type { Cause, Strip, Ups } from '../machines.ts'
 import { resetRelays, restartStrip } from '../strips.ts'
 import type { World } from '../types.ts'
-import { settle } from './battery.ts'
+import { updateCharge } from './battery.ts'
 
 /** Reports whether a strip has power from its UPS, or from the mains if it has no UPS. */
 function isSupplied(world: World, strip: Strip): boolean {
@@ -10,7 +10,7 @@ function isSupplied(world: World, strip: Strip): boolean {
 }
 
 /** Updates the power of all strips and hosts after a change to the mains or to a UPS. */
-export function followSupply(world: World, by: Cause): void {
+export function propagatePower(world: World, by: Cause): void {
   for (const strip of world.strips) {
     const powered = isSupplied(world, strip)
     if (powered === strip.powered) continue
@@ -19,14 +19,14 @@ export function followSupply(world: World, by: Cause): void {
     restartStrip(world, strip)
     resetRelays(world, strip, strip.afterPowerLoss, by)
   }
-  for (const host of world.hosts) followPower(world, host, by)
+  for (const host of world.hosts) updateHostPower(world, host, by)
 }
 
 /** Empties the battery, which cuts power to the whole load until mains power returns. */
 export function emptyBattery(world: World, ups: Ups): void {
-  settle(world, ups)
+  updateCharge(world, ups)
   ups.chargeWattMs = 0
   ups.output = false
   ups.epoch += 1
-  followSupply(world, 'battery')
+  propagatePower(world, 'battery')
 }

@@ -7,9 +7,9 @@ import {
   findHost,
   findStrip,
   homeLabWithUps,
-  lookAtGateway,
   readUps,
-  relay,
+  sendRelayCommand,
+  simulateGatewayProbe,
   type World,
 } from '../index.ts'
 
@@ -39,7 +39,7 @@ test('without mains power, the battery drains with the load while the hosts and 
   expect(ups(world)).toMatchObject({ onBattery: true, chargePercent: 50, status: ['OB', 'DISCHRG'] })
   expect(state(world)).toBe('up')
   expect(findStrip(world, 'strip')?.powered).toBe(true)
-  expect(lookAtGateway(world).says).toBe('life')
+  expect(simulateGatewayProbe(world).says).toBe('life')
 })
 
 test('a lower load makes the battery last longer', () => {
@@ -60,7 +60,7 @@ test('a draining UPS reports a low battery, and then its whole load loses power'
   expect(ups(world)).toMatchObject({ output: false, chargePercent: 0 })
   expect(['pve1', 'pve4', 'nas'].map((name) => state(world, name))).toEqual(['off', 'off', 'off'])
   expect(world.cuts.map(({ by }) => by)).toEqual(Array(5).fill('battery'))
-  expect(lookAtGateway(world).says).toBe('silence')
+  expect(simulateGatewayProbe(world).says).toBe('silence')
 })
 
 test('returning mains power restarts the hosts that lost power and charges the battery', () => {
@@ -91,7 +91,7 @@ test('turning an outlet off on battery reduces the load and postpones the end of
   does(world, { kind: 'mains-off' })
   const outlet = findStrip(world, 'strip')?.outlets[5]
   if (outlet === undefined) throw new Error('no outlet')
-  relay(world, outlet, false)
+  sendRelayCommand(world, outlet, false)
   advanceTo(world, 30 * MINUTE)
   expect(ups(world).output).toBe(true)
   expect(ups(world).loadWatts).toBe(270)

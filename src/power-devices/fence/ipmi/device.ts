@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
-import type { DeviceIdentity, Outcome, PowerDevice } from '../../../ports/power-device.ts'
+import type { DeviceIdentity, DeviceOutcome, PowerDevice } from '../../../ports/power-device.ts'
 import {
-  type Call,
+  type DeviceCall,
   type DeviceProtocol,
   DONE,
   failed,
@@ -41,7 +41,7 @@ class Ipmi implements DeviceProtocol {
     this.#ipmitool = new Ipmitool(settings)
   }
 
-  async look({ signal }: Call): Promise<Outcome<DeviceIdentity>> {
+  async look({ signal }: DeviceCall): Promise<DeviceOutcome<DeviceIdentity>> {
     const id = await this.#readId(signal)
     if (!id.ok) return id
     const agent = await this.#checkAgent(signal)
@@ -54,7 +54,7 @@ class Ipmi implements DeviceProtocol {
     return { ok: true, value: { deviceId: id.value, model: 'BMC', transport, outlets: [{ outlet: '', state }] } }
   }
 
-  switch({ state }: SwitchCommand, { signal }: Call): Promise<Outcome<void>> {
+  switch({ state }: SwitchCommand, { signal }: DeviceCall): Promise<DeviceOutcome<void>> {
     return this.#agent().send(state, '', signal)
   }
 
@@ -62,7 +62,7 @@ class Ipmi implements DeviceProtocol {
    * Returns the system GUID, which is optional in IPMI. The address is used only if the BMC reports that it has no
    * GUID.
    */
-  async #readId(signal: AbortSignal): Promise<Outcome<string>> {
+  async #readId(signal: AbortSignal): Promise<DeviceOutcome<string>> {
     const { address, port } = this.#settings
     const answer = await this.#ipmitool.ask(GET_SYSTEM_GUID, signal)
     if (!answer.ok) return answer.error.code === 'not-supported' ? { ok: true, value: `${address}:${port}` } : answer
@@ -75,7 +75,7 @@ class Ipmi implements DeviceProtocol {
   /**
    * Verifies that the agent works, so that a broken agent is found by a routine check rather than during a recovery.
    */
-  async #checkAgent(signal: AbortSignal): Promise<Outcome<unknown>> {
+  async #checkAgent(signal: AbortSignal): Promise<DeviceOutcome<unknown>> {
     const { agent } = this.#settings
     if (!existsSync(agent)) {
       return failed(

@@ -1,7 +1,7 @@
-import type { DeviceErrorCode, Outcome } from '../../../ports/power-device.ts'
-import { lastWords } from '../../../process/last-words.ts'
+import type { DeviceErrorCode, DeviceOutcome } from '../../../ports/power-device.ts'
+import { lastOutputLine } from '../../../process/last-words.ts'
 import { runChild } from '../../../process/run-child.ts'
-import { LoginPause } from '../../login-pause.ts'
+import { LoginBackoff } from '../../login-pause.ts'
 import { failed } from '../../verified-device.ts'
 import type { IpmiSettings } from './driver.ts'
 
@@ -9,7 +9,7 @@ import type { IpmiSettings } from './driver.ts'
  * The suites to try. Without one, ipmitool queries the BMC for its suites, which takes 10 s if the BMC ignores the
  * query.
  */
-const USUAL_CIPHERS = [3, 17]
+const DEFAULT_CIPHERS = [3, 17]
 const MAX_PASSWORD_BYTES = 20
 const LACKS_PRIVILEGE = 'its user lacks the privilege to control power, or the cipher suite is limited to a lower one'
 
@@ -40,24 +40,24 @@ const FAILURES: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
 ]
 
 /** Reports whether another cipher suite might work. A BMC limits the privilege level separately for each suite. */
-function mayBeTheSuite(answer: Outcome<string>): boolean {
+function mayNeedOtherCipher(answer: DeviceOutcome<string>): boolean {
   return !answer.ok && (answer.error.code === 'protocol-unsupported' || answer.error.sentence === LACKS_PRIVILEGE)
 }
 
 /** Queries a BMC with ipmitool and detects its cipher suite. The password is passed in the environment. */
 export class Ipmitool {
   readonly #settings: IpmiSettings
-  readonly #pause = new LoginPause(() => performance.now())
+  readonly #pause = new LoginBackoff(() => performance.now())
   /** The cipher suite that worked most recently. */
   cipher: number
 
   constructor(settings: IpmiSettings) {
     this.#settings = settings
-    this.cipher = settings.cipher ?? (USUAL_CIPHERS[0] as number)
+    this.cipher = settings.cipher ?? (DEFAULT_CIPHERS[0] as number)
   }
 
   /** Runs `ipmitool COMMAND` and returns its standard output. */
-  async ask(command: readonly string[], signal: AbortSignal): Promise<Outcome<string>> {
+  async ask(command: readonly string[], signal: AbortSignal): Promise<DeviceOutcome<string>> {
     const password = this.#settings.password.reveal()
     if (Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
       return failed(
@@ -68,9 +68,9 @@ export class Ipmitool {
     const paused = this.#pause.holds(password)
     if (paused !== undefined) return failed('credentials-refused', paused)
     let answer = await this.#run(command, password, signal)
-    if (this.#settings.cipher === undefined && mayBeTheSuite(answer)) {
+    if (this.#settings.cipher === undefined && mayNeedOtherCipher(answer)) {
       const first = this.cipher
-      this.cipher = USUAL_CIPHERS.find((other) => other !== first) as number
+      this.cipher = DEFAULT_CIPHERS.find((other) => other !== first) as number
       const second = await this.#run(command, password, signal)
       if (!second.ok && second.error.code === 'protocol-unsupported') this.cipher = first
       else answer = second
@@ -80,7 +80,7 @@ export class Ipmitool {
     return answer
   }
 
-  async #run(command: readonly string[], password: string, signal: AbortSignal): Promise<Outcome<string>> {
+  async #run(command: readonly string[], password: string, signal: AbortSignal): Promise<DeviceOutcome<string>> {
     const { ipmitool, address, port, username, privilege, timeout } = this.#settings
     // ipmitool tries two kinds of opening request, each twice, and waits longer each time.
     const retrySeconds = Math.max(1, Math.floor(timeout / 7000))
@@ -118,7 +118,7 @@ export class Ipmitool {
     if (run.end.kind === 'exited' && run.end.exitCode === 0) return { ok: true, value: run.stdout }
     const known = FAILURES.find(([words]) => words.test(run.stderr))
     return known === undefined
-      ? failed('agent-failed', `ipmitool failed: ${lastWords(run, [password])}`)
+      ? failed('agent-failed', `ipmitool failed: ${lastOutputLine(run, [password])}`)
       : failed(known[1], known[2])
   }
 }

@@ -1,4 +1,4 @@
-import type { DeviceSetup, FoundDevice, Outcome, SearchedNetwork } from '../../../ports/power-device.ts'
+import type { DeviceOutcome, DeviceSetup, FoundDevice, SearchedNetwork } from '../../../ports/power-device.ts'
 import { searchByUdp } from '../../udp-search.ts'
 import { failed } from '../../verified-device.ts'
 
@@ -36,7 +36,7 @@ export const setup: DeviceSetup = {
 export function pingBmcs(
   { bindAddress, broadcastAddress, waitMs }: Pick<SearchedNetwork, 'bindAddress' | 'broadcastAddress' | 'waitMs'>,
   port = 623,
-): Promise<Outcome<readonly FoundDevice[]>> {
+): Promise<DeviceOutcome<readonly FoundDevice[]>> {
   return searchByUdp({
     what: 'BMCs',
     bindAddress,

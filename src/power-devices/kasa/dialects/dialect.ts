@@ -9,7 +9,7 @@ export type ChildTarget = { readonly kind: 'child'; readonly childId: string }
 export type Target = ChildTarget | { readonly kind: 'plug' }
 
 /** A parsed reply. `refused` is an error from the device, and `busy` is an error that a new session may avoid. */
-export type Answer =
+export type ParsedReply =
   | { readonly kind: 'answer'; readonly value: JsonObject }
   | { readonly kind: 'refused'; readonly code: DeviceErrorCode; readonly errorCode: number; readonly words: string }
   | { readonly kind: 'busy'; readonly errorCode: number }
@@ -20,7 +20,7 @@ export type Message = {
   readonly text: string
   /** Whether the request changes the device's state, so that a lost reply leaves the outcome unknown. */
   readonly changes: boolean
-  read(reply: JsonObject): Answer
+  read(reply: JsonObject): ParsedReply
 }
 
 export type QueryFailure = {
@@ -63,7 +63,7 @@ export type Sysinfo = {
   readonly outlets: readonly Outlet[]
 }
 
-export type Ask = (message: Message) => Promise<Result<JsonObject>>
+export type SendRequestFn = (message: Message) => Promise<Result<JsonObject>>
 
 export type Meter = { message(target: Target): Message; watts(answer: JsonObject): number | undefined }
 
@@ -72,7 +72,7 @@ export type Dialect = {
   /** Returns the request for the device's description. */
   greeting(): Message
   /** Parses the device's description and requests any details that it lacks. */
-  describe(answer: JsonObject, ask: Ask): Promise<Result<Sysinfo>>
+  describe(answer: JsonObject, ask: SendRequestFn): Promise<Result<Sysinfo>>
   relay(target: Target, state: 'on' | 'off'): Message
   /** The methods for reading watts, starting with the most precise. */
   readonly meters: readonly Meter[]
@@ -89,9 +89,9 @@ export type Dialect = {
 }
 
 /** Returns why a device of this type (such as `SMART.TAPOBULB`) cannot power a host, or undefined if it can. */
-export function whyNoSwitch(type: string): string | undefined {
+export function unsupportedTypeReason(type: string): string | undefined {
   if (/PLUG|SWITCH/i.test(type)) return undefined
-  const kind = /bulb|camera|hub|doorbell|chime/.exec(type.toLowerCase())?.[0] ?? `device of type ${tame(type)}`
+  const kind = /bulb|camera|hub|doorbell|chime/.exec(type.toLowerCase())?.[0] ?? `device of type ${sanitizeText(type)}`
   return `it is a ${kind}, not a plug or a power strip`
 }
 
@@ -101,12 +101,12 @@ export const wattsOf = (value: unknown, unitsPerWatt: number): number | undefine
 const MAX_TEXT_CHARACTERS = 64
 
 /** Sanitizes text from the network for terminals and logs: one line of limited length without control characters. */
-export function tame(text: string): string {
+export function sanitizeText(text: string): string {
   const line = text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, ' ').trim()
   return [...line].slice(0, MAX_TEXT_CHARACTERS).join('')
 }
 
-export const aliased = (alias: string | undefined): { alias?: string } => {
-  const tamed = alias === undefined ? '' : tame(alias)
+export const aliasField = (alias: string | undefined): { alias?: string } => {
+  const tamed = alias === undefined ? '' : sanitizeText(alias)
   return tamed === '' ? {} : { alias: tamed }
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { z } from 'zod'
 import type { OutletReading } from '../../../ports/power-device.ts'
-import { aliased, type ChildTarget, type Outlet, type Sysinfo, tame } from './dialect.ts'
+import { aliasField, type ChildTarget, type Outlet, type Sysinfo, sanitizeText } from './dialect.ts'
 
 export type ParsedSysinfo =
   | { readonly ok: true; readonly value: Sysinfo }
@@ -57,9 +57,9 @@ export function parseSysinfo(answer: unknown): ParsedSysinfo {
   const firmware = [info.hw_ver, info.sw_ver].filter((part) => part !== undefined).join(' / ')
   const value: Sysinfo = {
     deviceId: info.deviceId,
-    model: tame(info.model ?? '') || 'unknown model',
-    ...(firmware === '' ? {} : { firmware: tame(firmware) }),
-    ...aliased(info.alias),
+    model: sanitizeText(info.model ?? '') || 'unknown model',
+    ...(firmware === '' ? {} : { firmware: sanitizeText(firmware) }),
+    ...aliasField(info.alias),
     metered: info.feature === undefined || info.feature.split(':').includes('ENE'),
     outlets,
   }
@@ -79,7 +79,7 @@ function stripOutlets(info: Shape): Outlet[] | string {
   return inSlotOrder(addressed).map(({ child, target }, index) => ({
     outlet: String(index),
     state: stateOf(child.state),
-    ...aliased(child.alias),
+    ...aliasField(child.alias),
     target,
   }))
 }
@@ -97,5 +97,5 @@ function plugOutlet(info: Shape): Outlet[] | string {
   const { model = '', child_num: childNum = 0 } = info
   if (childNum > 0 || STRIP_MODEL.test(model)) return 'its get_sysinfo omits the outlets of the strip'
   if (info.relay_state === undefined) return 'its get_sysinfo has neither children nor a relay_state'
-  return [{ outlet: '0', state: stateOf(info.relay_state), ...aliased(info.alias), target: { kind: 'plug' } }]
+  return [{ outlet: '0', state: stateOf(info.relay_state), ...aliasField(info.alias), target: { kind: 'plug' } }]
 }

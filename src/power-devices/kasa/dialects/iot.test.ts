@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { parseJsonObject } from '../../../core/json.ts'
-import { tame } from './dialect.ts'
+import { sanitizeText } from './dialect.ts'
 import { addTimerMessage, holdsTurnOnRule, meterMessage, parseWatts, relayMessage, sysinfoMessage } from './iot.ts'
 import { childTarget, parseSysinfo } from './iot-sysinfo.ts'
 
@@ -161,7 +161,7 @@ describe('replies', () => {
   })
 
   test('terminal escapes are removed from device text', () => {
-    expect(tame('\u001b[31mred\u0007\nline')).toBe('[31mred  line')
-    expect(tame('x'.repeat(500))).toHaveLength(64)
+    expect(sanitizeText('\u001b[31mred\u0007\nline')).toBe('[31mred  line')
+    expect(sanitizeText('x'.repeat(500))).toHaveLength(64)
   })
 })

@@ -2,15 +2,15 @@ import assert from 'node:assert/strict'
 import { z } from 'zod'
 import type { DeviceErrorCode } from '../../../ports/power-device.ts'
 import {
-  type Answer,
   type Dialect,
   failed,
   type JsonObject,
   type Message,
+  type ParsedReply,
+  sanitizeText,
   type Target,
-  tame,
+  unsupportedTypeReason,
   wattsOf,
-  whyNoSwitch,
 } from './dialect.ts'
 import { parseSysinfo } from './iot-sysinfo.ts'
 
@@ -32,7 +32,7 @@ function message(
   // Each command addresses one child. Given several, hardware 2.0 switches only the first and reports success.
   const addressed = typeof target === 'object' && target.kind === 'child'
   const whole = addressed ? { context: { child_ids: [target.childId] }, ...body } : body
-  return { text: JSON.stringify(whole), changes, read: (reply) => answerTo({ module, method, changes }, reply) }
+  return { text: JSON.stringify(whole), changes, read: (reply) => parseReply({ module, method, changes }, reply) }
 }
 
 export const sysinfoMessage = (): Message => message('device', 'system', 'get_sysinfo', {}, false)
@@ -59,13 +59,13 @@ const failing = z.looseObject({
 })
 
 /** Extracts the method's result from a reply, or the nearest error that encloses it. */
-function answerTo(message: { module: string; method: string; changes: boolean }, reply: JsonObject): Answer {
+function parseReply(message: { module: string; method: string; changes: boolean }, reply: JsonObject): ParsedReply {
   const module = record.safeParse(reply[message.module]).data
   const method = record.safeParse(module?.[message.method]).data
   for (const level of [method, module, reply]) {
     const error = failing.safeParse(level).data
     if (error !== undefined) {
-      const words = typeof error.err_msg === 'string' ? tame(error.err_msg) : ''
+      const words = typeof error.err_msg === 'string' ? sanitizeText(error.err_msg) : ''
       return { kind: 'refused', code: CODE_OF[error.err_code] ?? 'refused', errorCode: error.err_code, words }
     }
   }
@@ -106,7 +106,7 @@ export const iot: Dialect = {
     const parsed = parseSysinfo(answer)
     if (parsed.ok) return parsed
     const type = answer.mic_type ?? answer.type
-    const why = typeof type === 'string' ? whyNoSwitch(type) : undefined
+    const why = typeof type === 'string' ? unsupportedTypeReason(type) : undefined
     return why === undefined ? failed('malformed-answer', parsed.odd) : failed('not-supported', why)
   },
   relay: relayMessage,

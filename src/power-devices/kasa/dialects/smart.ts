@@ -3,21 +3,21 @@ import { z } from 'zod'
 import { isRecord } from '../../../core/json.ts'
 import { reportedFaults } from '../../../ports/power-device.ts'
 import {
-  type Answer,
-  type Ask,
-  aliased,
+  aliasField,
   type Dialect,
   failed,
   type JsonObject,
   type Message,
   type Meter,
   type Outlet,
+  type ParsedReply,
   type Result,
+  type SendRequestFn,
   type Sysinfo,
+  sanitizeText,
   type Target,
-  tame,
+  unsupportedTypeReason,
   wattsOf,
-  whyNoSwitch,
 } from './dialect.ts'
 
 /*
@@ -26,12 +26,15 @@ import {
  */
 
 const UNKNOWN_METHOD = -1002
-const WORDS: Readonly<Record<number, string>> = { [UNKNOWN_METHOD]: 'unknown method', [-1008]: 'invalid parameters' }
+const ERROR_TEXTS: Readonly<Record<number, string>> = {
+  [UNKNOWN_METHOD]: 'unknown method',
+  [-1008]: 'invalid parameters',
+}
 /**
  * These errors are transient: the session timed out or expired, the transport is unavailable or failed, or the device
  * is busy.
  */
-const PASSING_ERRORS = [9999, -40_401, 1002, 1112, -1301]
+const TRANSIENT_ERRORS = [9999, -40_401, 1002, 1112, -1301]
 
 /** This limit is generous, since the largest strip has six outlets. */
 const MAX_CHILDREN = 64
@@ -50,22 +53,22 @@ function message(target: Target | 'device', method: string, params?: object, cha
     text: JSON.stringify({ ...call, request_time_milis: Date.now(), terminal_uuid: TERMINAL_UUID }),
     changes,
     read(reply) {
-      const answer = answerIn(reply, method)
+      const answer = parseReply(reply, method)
       // A success from the parent only means that it forwarded the call to the child.
-      return isChild && answer.kind === 'answer' ? answerIn(answer.value.responseData, method) : answer
+      return isChild && answer.kind === 'answer' ? parseReply(answer.value.responseData, method) : answer
     },
   }
 }
 
-function answerIn(reply: unknown, method: string): Answer {
+function parseReply(reply: unknown, method: string): ParsedReply {
   if (!isRecord(reply) || typeof reply.error_code !== 'number') {
     return { kind: 'malformed', odd: `its reply has no result for ${method}`, otherDialect: isRecord(reply) }
   }
   const { error_code: errorCode, result } = reply
   if (errorCode === 0) return { kind: 'answer', value: isRecord(result) ? result : {} }
-  if (PASSING_ERRORS.includes(errorCode)) return { kind: 'busy', errorCode }
+  if (TRANSIENT_ERRORS.includes(errorCode)) return { kind: 'busy', errorCode }
   const code = errorCode === UNKNOWN_METHOD ? 'not-supported' : 'refused'
-  return { kind: 'refused', code, errorCode, words: WORDS[errorCode] ?? '' }
+  return { kind: 'refused', code, errorCode, words: ERROR_TEXTS[errorCode] ?? '' }
 }
 
 const text = z.string().optional().catch(undefined)
@@ -106,26 +109,26 @@ function faultsOf(info: z.output<typeof relay>): Outlet['faults'] {
 function outletOf(info: z.output<typeof relay>, index: number, target: Target): Outlet {
   const { device_on: on, nickname } = info
   const state = on === true ? 'on' : on === false ? 'off' : 'unknown'
-  return { outlet: String(index), state, ...aliased(nickname), faults: faultsOf(info), target }
+  return { outlet: String(index), state, ...aliasField(nickname), faults: faultsOf(info), target }
 }
 
-async function describe(answer: JsonObject, ask: Ask): Promise<Result<Sysinfo>> {
+async function describe(answer: JsonObject, ask: SendRequestFn): Promise<Result<Sysinfo>> {
   const info = deviceInfo.safeParse(answer).data
   if (info === undefined) return failed('malformed-answer', 'its get_device_info has no usable device_id')
-  const why = info.type === undefined ? undefined : whyNoSwitch(info.type)
+  const why = info.type === undefined ? undefined : unsupportedTypeReason(info.type)
   if (why !== undefined) return failed('not-supported', why)
-  const model = tame(info.model ?? '') || 'unknown model'
+  const model = sanitizeText(info.model ?? '') || 'unknown model'
   // In the recordings, every plug has a top-level `device_on` and no strip does.
   const isPlug = info.device_on !== undefined && !STRIP_MODEL.test(model)
   const outlets: Result<Outlet[]> = isPlug
     ? { ok: true, value: [outletOf(info, 0, { kind: 'plug' })] }
     : await stripOutlets(ask)
   if (!outlets.ok) return outlets
-  const firmware = tame([info.hw_ver, info.fw_ver].filter(Boolean).join(' / ')) || undefined
+  const firmware = sanitizeText([info.hw_ver, info.fw_ver].filter(Boolean).join(' / ')) || undefined
   return { ok: true, value: { deviceId: info.device_id, model, firmware, metered: true, outlets: outlets.value } }
 }
 
-async function stripOutlets(ask: Ask): Promise<Result<Outlet[]>> {
+async function stripOutlets(ask: SendRequestFn): Promise<Result<Outlet[]>> {
   const children: Child[] = []
   let sum = 1
   while (children.length < sum) {

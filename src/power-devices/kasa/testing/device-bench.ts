@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect } from 'vitest'
 import { Secret } from '../../../config/secret.ts'
-import type { Outcome } from '../../../ports/power-device.ts'
+import type { DeviceOutcome } from '../../../ports/power-device.ts'
 import { KasaDevice } from '../device.ts'
 import type { KasaSettings } from '../driver.ts'
 import { realRuntime } from '../runtime.ts'
@@ -65,7 +65,7 @@ export function connect(bench: DeviceBench, more: Partial<KasaSettings> = {}): K
 }
 
 /** Returns the error of an outcome that must have failed, and asserts that its message contains no secret. */
-export function failure<T>(outcome: Outcome<T>) {
+export function failure<T>(outcome: DeviceOutcome<T>) {
   if (outcome.ok) throw new TypeError('a failure was expected')
   expect(outcome.error.sentence).not.toContain(PASSWORD)
   expect(outcome.error.sentence).not.toContain('user@example.com')

@@ -14,7 +14,7 @@ import { readFrame, xorFrame } from '../transports/legacy/cipher.ts'
 export type Stage = 'handshake1' | 'handshake2' | 'request' | 'legacy'
 
 /** A fault that replaces the proper reply to one message. The device still executes the request. */
-export type Misdeed =
+export type ScriptedFault =
   | 'no-reply'
   | 'hang-up'
   | 'garbage'
@@ -46,8 +46,8 @@ export class ScriptedDevice {
   legacyPort = 0
   handshakes = 0
   legacyAsked = 0
-  readonly #script = new Map<Stage, (Misdeed | 'ok')[]>()
-  readonly #always = new Map<Stage, Misdeed>()
+  readonly #script = new Map<Stage, (ScriptedFault | 'ok')[]>()
+  readonly #always = new Map<Stage, ScriptedFault>()
   readonly #sockets = new Set<Socket>()
   #http: HttpServer | undefined
   #legacy: TcpServer | undefined
@@ -62,11 +62,11 @@ export class ScriptedDevice {
   }
 
   /** Queues the behaviour for the next messages of a stage, in order. */
-  script(stage: Stage, ...deeds: (Misdeed | 'ok')[]): void {
+  script(stage: Stage, ...deeds: (ScriptedFault | 'ok')[]): void {
     this.#script.set(stage, [...(this.#script.get(stage) ?? []), ...deeds])
   }
 
-  always(stage: Stage, deed: Misdeed): void {
+  always(stage: Stage, deed: ScriptedFault): void {
     this.#always.set(stage, deed)
   }
 
@@ -119,7 +119,7 @@ export class ScriptedDevice {
     await new Promise((resolve) => server?.close(resolve))
   }
 
-  #deedFor(stage: Stage): Misdeed | 'ok' {
+  #nextFault(stage: Stage): ScriptedFault | 'ok' {
     return this.#script.get(stage)?.shift() ?? this.#always.get(stage) ?? 'ok'
   }
 
@@ -129,13 +129,13 @@ export class ScriptedDevice {
     this.paths.push(path)
     this.cookies.push(request.headers.cookie)
     const stage = /^\/app\/(handshake1|handshake2|request)/.exec(path)?.[1] as Stage
-    const deed = this.#deedFor(stage)
+    const deed = this.#nextFault(stage)
     if (stage === 'handshake1') this.#handshake1(body, response, deed)
     else if (stage === 'handshake2') this.#handshake2(body, response, deed)
     else this.#request(body, path, request, response, deed)
   }
 
-  #handshake1(local: Buffer, response: ServerResponse, deed: Misdeed | 'ok'): void {
+  #handshake1(local: Buffer, response: ServerResponse, deed: ScriptedFault | 'ok'): void {
     this.handshakes += 1
     const remote = randomBytes(16)
     const auth = authHash(this.version, this.credentials)
@@ -146,13 +146,19 @@ export class ScriptedDevice {
     this.#reply(response, deed, Buffer.concat([remote, proof]))
   }
 
-  #handshake2(body: Buffer, response: ServerResponse, deed: Misdeed | 'ok'): void {
+  #handshake2(body: Buffer, response: ServerResponse, deed: ScriptedFault | 'ok'): void {
     const session = this.#session
     const known = session !== undefined && clientProof(this.version, session.local, session.remote, session.auth)
     this.#reply(response, known !== false && body.equals(known) ? deed : { status: 403 }, Buffer.alloc(0))
   }
 
-  #request(body: Buffer, path: string, request: IncomingMessage, response: ServerResponse, deed: Misdeed | 'ok'): void {
+  #request(
+    body: Buffer,
+    path: string,
+    request: IncomingMessage,
+    response: ServerResponse,
+    deed: ScriptedFault | 'ok',
+  ): void {
     const seq = Number(/seq=(-?\d+)$/.exec(path)?.[1])
     const session = this.#session
     const known = session !== undefined && request.headers.cookie === session.cookie
@@ -161,14 +167,14 @@ export class ScriptedDevice {
       this.#reply(response, { status: 403 }, body)
       return
     }
-    const text = this.#obey(plain.text)
+    const text = this.#execute(plain.text)
     if (deed === 'ends-session') this.#session = undefined
     const sealed = encrypt(session.keys, seq, deed === 'not-json' ? 'no { json' : text)
     if (deed === 'wrong-signature') sealed[0] = (sealed[0] as number) ^ 1
     this.#reply(response, deed, sealed)
   }
 
-  #reply(response: ServerResponse, deed: Misdeed | 'ok', body: Buffer): void {
+  #reply(response: ServerResponse, deed: ScriptedFault | 'ok', body: Buffer): void {
     const socket = response.socket as Socket
     if (typeof deed === 'object') response.writeHead(deed.status).end()
     else if (deed === 'hang-up') socket.destroy()
@@ -193,8 +199,8 @@ export class ScriptedDevice {
       const frame = readFrame(received, 65_536)
       if (frame.kind !== 'complete') return
       this.legacyAsked += 1
-      const deed = this.#deedFor('legacy')
-      const reply = xorFrame(this.#obey(frame.text))
+      const deed = this.#nextFault('legacy')
+      const reply = xorFrame(this.#execute(frame.text))
       if (deed === 'no-reply') return
       if (deed === 'hang-up') socket.destroy()
       else if (deed === 'garbage') socket.end(Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n'))
@@ -211,7 +217,7 @@ export class ScriptedDevice {
     socket.write(first, () => setImmediate(() => socket.write(second)))
   }
 
-  #obey(text: string): string {
+  #execute(text: string): string {
     const message = JSON.parse(text) as Json
     this.asked.push(message)
     return JSON.stringify(this.answer(message) ?? this.#defaultAnswer(message))

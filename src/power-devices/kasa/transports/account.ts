@@ -19,7 +19,7 @@ type Configured = { readonly username?: string | Secret | undefined; readonly pa
 /** The configured TP-Link account. Its secrets are read each time they are used. */
 export class Account {
   readonly #configured: Configured
-  #provenName: string | undefined
+  #acceptedName: string | undefined
 
   constructor(configured: Configured) {
     this.#configured = configured
@@ -45,18 +45,18 @@ export class Account {
     const own = this.read()
     if (typeof own === 'string') return yield* DEFAULTS
     yield* [own, ...DEFAULTS]
-    for (const username of spellings(own.username)) yield { ...own, username }
+    for (const username of capitalizations(own.username)) yield { ...own, username }
   }
 
   /** Remembers the capitalization that the device accepted, for protocols in which only one spelling can be tried. */
-  proven({ username }: Credentials): void {
-    this.#provenName = username
+  rememberAccepted({ username }: Credentials): void {
+    this.#acceptedName = username
   }
 
   /** Returns the same as `read`, but with the capitalization that the device has accepted. */
   bestGuess(): Credentials | string {
     const own = this.read()
-    const username = this.#provenName
+    const username = this.#acceptedName
     return typeof own !== 'string' && username?.toLowerCase() === own.username.toLowerCase()
       ? { ...own, username }
       : own
@@ -75,7 +75,7 @@ export class Account {
  * Returns the address with each word in lower case, capitalized or upper case. The cloud ignores case, but devices do
  * not.
  */
-function spellings(address: string): string[] {
+function capitalizations(address: string): string[] {
   let found = ['']
   for (const [index, word] of address
     .toLowerCase()

@@ -12,18 +12,18 @@ import { promisify } from 'node:util'
 import { z } from 'zod'
 import { parseJson } from '../../../core/json.ts'
 import { type Account, TAPO_DEFAULT } from './account.ts'
-import { always } from './exchange.ts'
+import { alwaysSend } from './exchange.ts'
 import { type Endpoint, type Headers, post } from './http.ts'
 import {
   DEFAULT_TIMEOUT_SECONDS,
-  firstAnswer,
   type Handshake,
   handshakeFailure,
-  type Link,
+  parseFirstReply,
   parseSessionCookie,
   requestFailure,
   type Session,
   type Step,
+  type TransportContext,
 } from './session.ts'
 
 const HEADERS: Headers = { 'Content-Type': 'application/json', Accept: 'application/json', requestByApp: 'true' }
@@ -54,7 +54,7 @@ type Tunnel = {
  * than its hash, which is sent only with `mayRevealPassword`.
  */
 export function aesHandshake(
-  { endpoint, account }: Link,
+  { endpoint, account }: TransportContext,
   { mayRevealPassword }: { mayRevealPassword: boolean },
 ): Handshake {
   let pair: KeyPairKeyObjectResult | undefined
@@ -100,7 +100,7 @@ async function openTunnel(
     HEADERS,
     signal,
   )
-  const answer = firstAnswer(reply, 'AES')
+  const answer = parseFirstReply(reply, 'AES')
   if (!answer.ok) return answer
   const wrapped = envelope.safeParse(answer.value).data?.result?.key
   if (!reply.ok || wrapped === undefined) return handshakeFailure('foreign', 'it does not offer AES')
@@ -130,7 +130,7 @@ function unwrap(wrapped: string, key: KeyObject): Buffer | undefined {
 
 async function logIn(tunnel: Tunnel, params: object, signal: AbortSignal): Promise<Step<Session> | 'refused'> {
   const login = JSON.stringify({ method: 'login_device', params, request_time_milis: Date.now() })
-  const reply = await requester(tunnel, '/app')(login, signal, always)
+  const reply = await requester(tunnel, '/app')(login, signal, alwaysSend)
   if (!reply.ok) return handshakeFailure(reply.cause, reply.what)
   const answer = envelope.safeParse(parseJson(reply.text)).data
   if (answer !== undefined && LOGIN_REFUSED.includes(answer.error_code)) return 'refused'

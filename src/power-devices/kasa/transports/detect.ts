@@ -1,18 +1,18 @@
 import { parseJsonObject } from '../../../core/json.ts'
 import {
-  always,
-  type Cause,
+  alwaysSend,
+  COMPATIBILITY_HINT,
+  DEADLINE_PASSED,
   type ExchangeFailure,
-  type MayLeave,
-  TOO_OLD,
+  type FailureCause,
+  type SendGuard,
   type Transport,
   type TransportKind,
   type TransportLabel,
-  WAY_OUT,
 } from './exchange.ts'
 import { handshakeFailure, requestFailure } from './session.ts'
 
-export type Answered = {
+export type DetectedReply = {
   readonly ok: true
   readonly reply: Readonly<Record<string, unknown>>
   readonly via: TransportLabel
@@ -22,7 +22,7 @@ export type Answered = {
 /**
  * Failure causes from most to least informative, so that a closed second port does not hide why the first one failed.
  */
-const BY_RELEVANCE: readonly Cause[] = [
+const BY_RELEVANCE: readonly FailureCause[] = [
   'aborted',
   'late',
   'mismatch',
@@ -63,9 +63,9 @@ export class TransportDetector {
   async exchange(
     questionFor: (kind: TransportKind) => string,
     signal: AbortSignal,
-    mayLeave = always,
-  ): Promise<Answered | ExchangeFailure> {
-    if (!mayLeave()) return TOO_OLD
+    mayLeave = alwaysSend,
+  ): Promise<DetectedReply | ExchangeFailure> {
+    if (!mayLeave()) return DEADLINE_PASSED
     const failures: ExchangeFailure[] = []
     const all = this.#transports
     let untried = [...all.slice(this.#preferred, this.#preferred + 1), ...all.toSpliced(this.#preferred, 1)]
@@ -76,7 +76,7 @@ export class TransportDetector {
         return result
       }
       failures.push(result)
-      if (!castsDoubt(next, result)) break
+      if (!suggestsOtherTransport(next, result)) break
       const otherPort = all.filter((other) => usesHttp(other) !== usesHttp(next))
       if (result.cause === 'timeout') {
         this.#preferred = all.indexOf(otherPort[0] ?? next)
@@ -86,11 +86,11 @@ export class TransportDetector {
       // The device supports a newer protocol, so trying AES would only expose a hash of the password.
       if (result.cause === 'mismatch') untried = untried.filter(({ kind }) => kind !== 'aes')
     }
-    return this.#sumUp(failures)
+    return this.#combineFailures(failures)
   }
 
   /** Combines the failures. Unsupported protocols are mentioned only if the device supports none of them. */
-  #sumUp(failures: readonly ExchangeFailure[]): ExchangeFailure {
+  #combineFailures(failures: readonly ExchangeFailure[]): ExchangeFailure {
     const others = failures.filter(({ cause }) => cause !== 'foreign')
     const foreign = failures.length - others.length
     const legacyIsClosed = others.every(({ cause, sent }) => !sent && (cause === 'refused' || cause === 'timeout'))
@@ -100,8 +100,8 @@ export class TransportDetector {
     return handshakeFailure(
       'unsupported',
       this.#transports.length === 1
-        ? `it does not speak the configured protocol (${details}). Set transport to auto, or ${WAY_OUT}`
-        : `it accepts none of the supported protocols (${details}). After a firmware update, ${WAY_OUT}`,
+        ? `it does not speak the configured protocol (${details}). Set transport to auto, or ${COMPATIBILITY_HINT}`
+        : `it accepts none of the supported protocols (${details}). After a firmware update, ${COMPATIBILITY_HINT}`,
     )
   }
 }
@@ -115,8 +115,8 @@ async function exchangeJson(
   transport: Transport,
   question: string,
   signal: AbortSignal,
-  mayLeave: MayLeave,
-): Promise<Answered | ExchangeFailure> {
+  mayLeave: SendGuard,
+): Promise<DetectedReply | ExchangeFailure> {
   const result = await transport.exchange(question, signal, mayLeave)
   if (!result.ok) return result
   const reply = parseJsonObject(result.text)
@@ -129,7 +129,7 @@ async function exchangeJson(
  * Reports whether the failure may mean that the device does not support this transport. After a successful handshake, a
  * failure concerns only the session.
  */
-function castsDoubt(transport: Transport, failure: ExchangeFailure): boolean {
+function suggestsOtherTransport(transport: Transport, failure: ExchangeFailure): boolean {
   if (failure.cause === 'aborted' || failure.cause === 'late' || failure.cause === 'unreachable') return false
   return failure.stage !== 'request' || transport.kind === 'legacy'
 }

@@ -16,7 +16,7 @@ import type { Socket } from 'node:net'
  * - `aborted`: the caller cancelled the request.
  * - `late`: the deadline for sending the request had passed.
  */
-export type Cause =
+export type FailureCause =
   | 'refused'
   | 'unreachable'
   | 'timeout'
@@ -31,11 +31,11 @@ export type Cause =
   | 'late'
 
 /** Reports whether a request may still be sent. It is called immediately before the first byte is written. */
-export type MayLeave = () => boolean
+export type SendGuard = () => boolean
 
-export const always: MayLeave = () => true
+export const alwaysSend: SendGuard = () => true
 
-export const TOO_OLD: ExchangeFailure = {
+export const DEADLINE_PASSED: ExchangeFailure = {
   ok: false,
   cause: 'late',
   what: 'the command could not be sent before its deadline',
@@ -45,7 +45,7 @@ export const TOO_OLD: ExchangeFailure = {
 
 export type ExchangeFailure = {
   readonly ok: false
-  readonly cause: Cause
+  readonly cause: FailureCause
   /** The description of the failure for use inside a message, without a trailing full stop or any secret. */
   readonly what: string
   /** Whether any byte of the request may have reached the device. Handshakes do not count. */
@@ -56,19 +56,21 @@ export type ExchangeFailure = {
   readonly reusedSession?: boolean
 }
 
-export type Exchanged = { readonly ok: true; readonly text: string; readonly via: TransportLabel } | ExchangeFailure
+export type ExchangeResult =
+  | { readonly ok: true; readonly text: string; readonly via: TransportLabel }
+  | ExchangeFailure
 
 export type TransportLabel = 'klap-v2' | 'klap-v1' | 'legacy-xor' | 'aes' | 'tpap'
 
 export type TransportKind = 'klap' | 'tpap' | 'aes' | 'legacy'
 
 /** The advice that re-enables KLAP on firmware that has dropped it. */
-export const WAY_OUT = 'turn on "Third-Party Compatibility" in the Tapo or Kasa app'
+export const COMPATIBILITY_HINT = 'turn on "Third-Party Compatibility" in the Tapo or Kasa app'
 
 /** A protocol for sending JSON requests to a device. Its methods never throw for network errors. */
 export interface Transport {
   readonly kind: TransportKind
-  exchange(question: string, signal: AbortSignal, mayLeave?: MayLeave): Promise<Exchanged>
+  exchange(question: string, signal: AbortSignal, mayLeave?: SendGuard): Promise<ExchangeResult>
   /** Performs the handshake in advance, so that the next request can be sent immediately. This is best effort. */
   makeReady(signal: AbortSignal): Promise<void>
   /** Discards the session state, so that the next exchange starts afresh. */
@@ -76,7 +78,7 @@ export interface Transport {
 }
 
 /** Returns the cause and the description of a socket error. */
-export function socketFailure(error: NodeJS.ErrnoException, port: number): { cause: Cause; what: string } {
+export function socketFailure(error: NodeJS.ErrnoException, port: number): { cause: FailureCause; what: string } {
   const code = error.code ?? 'unknown error'
   if (code === 'ECONNREFUSED') return { cause: 'refused', what: `port ${port} is closed (connection refused)` }
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') {
@@ -94,7 +96,7 @@ export function socketFailure(error: NodeJS.ErrnoException, port: number): { cau
  * Resets a connection and drops any undelivered data. After a normal close, the kernel would retransmit for a minute or
  * more (`tcp_orphan_retries` in tcp(7)), and an OFF could arrive long after it was abandoned.
  */
-export function discard(socket: Socket): void {
+export function resetConnection(socket: Socket): void {
   // A socket that is still connecting has sent nothing, and Node would wait for the connection before resetting it.
   if (socket.connecting) socket.destroy()
   else socket.resetAndDestroy()

@@ -1,7 +1,14 @@
 import { type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { isIPv6 } from 'node:net'
-import { spell } from '../../../core/phrase.ts'
-import { always, type Cause, discard, type MayLeave, socketFailure, TOO_OLD } from './exchange.ts'
+import { durationText } from '../../../core/phrase.ts'
+import {
+  alwaysSend,
+  DEADLINE_PASSED,
+  type FailureCause,
+  resetConnection,
+  type SendGuard,
+  socketFailure,
+} from './exchange.ts'
 
 /** Real devices send far smaller responses, so a larger one comes from something else. */
 const MAX_REPLY_BYTES = 256 * 1024
@@ -10,7 +17,7 @@ export type Endpoint = { readonly address: string; readonly port: number; readon
 
 export type HttpReply =
   | { readonly ok: true; readonly status: number; readonly body: Buffer; readonly setCookie: readonly string[] }
-  | { readonly ok: false; readonly cause: Cause; readonly what: string; readonly connected: boolean }
+  | { readonly ok: false; readonly cause: FailureCause; readonly what: string; readonly connected: boolean }
 
 /** Request headers. The devices' web server recognises header names only in their canonical capitalization. */
 export type Headers = Readonly<Record<string, string>>
@@ -40,7 +47,7 @@ export function post(
   body: Buffer,
   headers: Headers,
   signal: AbortSignal,
-  mayLeave: MayLeave = always,
+  mayLeave: SendGuard = alwaysSend,
 ): Promise<HttpReply> {
   const { promise, resolve } = Promise.withResolvers<HttpReply>()
   if (signal.aborted)
@@ -58,19 +65,19 @@ export function post(
   const settle = (reply: HttpReply) => {
     clearTimeout(timer)
     signal.removeEventListener('abort', onAbort)
-    if (!reply.ok && outgoing.socket !== null) discard(outgoing.socket)
+    if (!reply.ok && outgoing.socket !== null) resetConnection(outgoing.socket)
     outgoing.destroy()
     resolve(reply)
   }
   const fail = (failure: Failure) => settle({ ok: false, ...failure, connected })
   const onAbort = () => fail({ cause: 'aborted', what: 'the call was cancelled' })
-  const timer = setTimeout(() => fail(tooSlow(endpoint, path, connected)), endpoint.timeoutMs)
+  const timer = setTimeout(() => fail(timeoutFailure(endpoint, path, connected)), endpoint.timeoutMs)
   signal.addEventListener('abort', onAbort, { once: true })
   collect(outgoing, endpoint.port, settle, fail)
   // The body is written only after connecting, because earlier writes would be queued and could be sent too late.
   outgoing.on('socket', (socket) =>
     socket.once('connect', () => {
-      if (!mayLeave()) return fail(TOO_OLD)
+      if (!mayLeave()) return fail(DEADLINE_PASSED)
       connected = true
       outgoing.end(body)
     }),
@@ -78,8 +85,8 @@ export function post(
   return promise
 }
 
-function tooSlow(endpoint: Endpoint, path: string, connected: boolean): Failure {
-  const limit = spell(endpoint.timeoutMs)
+function timeoutFailure(endpoint: Endpoint, path: string, connected: boolean): Failure {
+  const limit = durationText(endpoint.timeoutMs)
   // The session token is removed from the path.
   const what = connected ? `no complete response to ${path.replace(/\?.*|\/stok=[^/]*/, '')}` : 'no connection'
   return { cause: 'timeout', what: `${what} on port ${endpoint.port} within ${limit}` }
@@ -92,7 +99,7 @@ function collect(
   fail: (failure: Failure) => void,
 ): void {
   let incoming: IncomingMessage | undefined
-  const brokeOff: Failure = {
+  const closedEarly: Failure = {
     cause: 'disconnected',
     what: `the connection to port ${port} closed before the response was complete`,
   }
@@ -109,15 +116,15 @@ function collect(
       const setCookie = response.headers['set-cookie'] ?? []
       if (response.complete) {
         settle({ ok: true, status: response.statusCode ?? 0, body: Buffer.concat(chunks), setCookie })
-      } else fail(brokeOff)
+      } else fail(closedEarly)
     })
-    response.on('error', () => fail(brokeOff))
+    response.on('error', () => fail(closedEarly))
   })
   // An error caused by extra bytes after a complete response, such as a duplicate, does not invalidate the response.
   outgoing.on('error', (error) => {
     if (incoming?.complete !== true) fail(socketFailure(error, port))
   })
   outgoing.on('close', () => {
-    if (incoming?.complete !== true) fail(brokeOff)
+    if (incoming?.complete !== true) fail(closedEarly)
   })
 }

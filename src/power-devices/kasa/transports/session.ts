@@ -2,11 +2,11 @@ import { parseJsonObject } from '../../../core/json.ts'
 import type { KasaRuntime } from '../runtime.ts'
 import type { Account } from './account.ts'
 import {
-  always,
-  type Cause,
-  type Exchanged,
+  alwaysSend,
   type ExchangeFailure,
-  type MayLeave,
+  type ExchangeResult,
+  type FailureCause,
+  type SendGuard,
   type Transport,
   type TransportKind,
 } from './exchange.ts'
@@ -17,27 +17,27 @@ export const DEFAULT_TIMEOUT_SECONDS = 86_400
 const EXPIRY_MARGIN_SECONDS = 1200
 
 /** These failures indicate that the firmware has dropped the session. */
-const DROPPED: readonly Cause[] = ['session-lost', 'garbage', 'disconnected']
+const SESSION_DROP_CAUSES: readonly FailureCause[] = ['session-lost', 'garbage', 'disconnected']
 /**
  * The phone app can cause one dropped session. This many in a row mean that the firmware allows one request per
  * session.
  */
-const DROPS_ON_PURPOSE = 2
+const SINGLE_USE_SESSION_DROPS = 2
 
 export type Step<T> = { readonly ok: true; readonly value: T } | ExchangeFailure
 
 export type Session = {
   /** The lifetime of the session on the device. */
   readonly timeoutSeconds: number
-  request(question: string, signal: AbortSignal, mayLeave: MayLeave): Promise<Exchanged>
+  request(question: string, signal: AbortSignal, mayLeave: SendGuard): Promise<ExchangeResult>
 }
 
 /** Logs in with one protocol and returns the session. */
 export type Handshake = (signal: AbortSignal) => Promise<Step<Session>>
 
-export type Link = { readonly endpoint: Endpoint; readonly account: Account; readonly runtime: KasaRuntime }
+export type TransportContext = { readonly endpoint: Endpoint; readonly account: Account; readonly runtime: KasaRuntime }
 
-export const handshakeFailure = (cause: Cause, what: string): ExchangeFailure => ({
+export const handshakeFailure = (cause: FailureCause, what: string): ExchangeFailure => ({
   ok: false,
   cause,
   what,
@@ -45,7 +45,7 @@ export const handshakeFailure = (cause: Cause, what: string): ExchangeFailure =>
   stage: 'handshake',
 })
 
-export const requestFailure = (cause: Cause, what: string, sent = true): ExchangeFailure => ({
+export const requestFailure = (cause: FailureCause, what: string, sent = true): ExchangeFailure => ({
   ok: false,
   cause,
   what,
@@ -56,8 +56,8 @@ export const requestFailure = (cause: Cause, what: string, sent = true): Exchang
 /**
  * Parses the JSON reply to a protocol's first message. Firmware without that protocol may send anything or disconnect.
  */
-export function firstAnswer(reply: HttpReply, protocol: string): Step<Readonly<Record<string, unknown>>> {
-  if (!reply.ok && !DROPPED.includes(reply.cause)) return handshakeFailure(reply.cause, reply.what)
+export function parseFirstReply(reply: HttpReply, protocol: string): Step<Readonly<Record<string, unknown>>> {
+  if (!reply.ok && !SESSION_DROP_CAUSES.includes(reply.cause)) return handshakeFailure(reply.cause, reply.what)
   const value = reply.ok && reply.status === 200 ? parseJsonObject(reply.body.toString()) : undefined
   return value === undefined ? handshakeFailure('foreign', `it does not offer ${protocol}`) : { ok: true, value }
 }
@@ -74,7 +74,7 @@ export function parseSessionCookie(headers: readonly string[]): { cookie: string
   }
 }
 
-type Kept = { readonly session: Session; readonly expiresAtMonoMs: number; used: boolean }
+type CachedSession = { readonly session: Session; readonly expiresAtMonoMs: number; used: boolean }
 
 /**
  * A transport that keeps its session between exchanges. It does not retry: after any failure it discards the session,
@@ -84,7 +84,7 @@ export class SessionTransport implements Transport {
   readonly kind: TransportKind
   readonly #handshake: Handshake
   readonly #runtime: KasaRuntime
-  #kept: Kept | undefined
+  #cached: CachedSession | undefined
   /** The number of consecutive sessions that the device dropped when they were reused. */
   #droppedInARow = 0
 
@@ -95,41 +95,42 @@ export class SessionTransport implements Transport {
   }
 
   forget(): void {
-    this.#kept = undefined
+    this.#cached = undefined
   }
 
   /** Opens a session for the next request if needed, because a slow device takes seconds to complete a handshake. */
   async makeReady(signal: AbortSignal): Promise<void> {
-    const standing = this.#standing()
-    if (standing === undefined || (standing.used && this.#droppedInARow >= DROPS_ON_PURPOSE)) await this.#open(signal)
+    const standing = this.#validSession()
+    if (standing === undefined || (standing.used && this.#droppedInARow >= SINGLE_USE_SESSION_DROPS))
+      await this.#open(signal)
   }
 
-  async exchange(question: string, signal: AbortSignal, mayLeave = always): Promise<Exchanged> {
-    const standing = this.#standing()
+  async exchange(question: string, signal: AbortSignal, mayLeave = alwaysSend): Promise<ExchangeResult> {
+    const standing = this.#validSession()
     const opened = standing === undefined ? await this.#open(signal) : { ok: true as const, value: standing }
     if (!opened.ok) return opened
     const wasUsed = opened.value.used
     opened.value.used = true
     const answer = await opened.value.session.request(question, signal, mayLeave)
     if (wasUsed && answer.ok) this.#droppedInARow = 0
-    else if (wasUsed && !answer.ok && DROPPED.includes(answer.cause)) this.#droppedInARow += 1
+    else if (wasUsed && !answer.ok && SESSION_DROP_CAUSES.includes(answer.cause)) this.#droppedInARow += 1
     if (answer.ok) return answer
     this.forget()
     return { ...answer, reusedSession: standing !== undefined }
   }
 
-  #standing(): Kept | undefined {
-    const kept = this.#kept
+  #validSession(): CachedSession | undefined {
+    const kept = this.#cached
     return kept !== undefined && this.#runtime.monoMs() < kept.expiresAtMonoMs ? kept : undefined
   }
 
-  async #open(signal: AbortSignal): Promise<Step<Kept>> {
+  async #open(signal: AbortSignal): Promise<Step<CachedSession>> {
     this.forget()
     const beganMonoMs = this.#runtime.monoMs()
     const opened = await this.#handshake(signal)
     if (!opened.ok) return opened
     const expiresAtMonoMs = beganMonoMs + (opened.value.timeoutSeconds - EXPIRY_MARGIN_SECONDS) * 1000
-    this.#kept = { session: opened.value, expiresAtMonoMs, used: false }
-    return { ok: true, value: this.#kept }
+    this.#cached = { session: opened.value, expiresAtMonoMs, used: false }
+    return { ok: true, value: this.#cached }
   }
 }

@@ -1,17 +1,17 @@
 import { setImmediate as nextLoop } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { Turn } from './turn.ts'
+import { FifoLock } from './turn.ts'
 
 const signal = () => new AbortController().signal
 
-async function taken(turn: Turn, by: AbortSignal): Promise<() => void> {
+async function taken(turn: FifoLock, by: AbortSignal): Promise<() => void> {
   const release = await turn.take(by)
   if (typeof release === 'string') throw new Error(`a turn was expected, not ${release}`)
   return release
 }
 
 test('the lock admits one caller at a time, in order of arrival', async () => {
-  const turn = new Turn()
+  const turn = new FifoLock()
   const order: number[] = []
   let inside = 0
   const visit = async (visitor: number) => {
@@ -28,7 +28,7 @@ test('the lock admits one caller at a time, in order of arrival', async () => {
 })
 
 test('a cancelled waiter passes the lock on only when its turn comes', async () => {
-  const turn = new Turn()
+  const turn = new FifoLock()
   const release = await taken(turn, signal())
   const leaving = new AbortController()
   const second = turn.take(leaving.signal)
@@ -47,7 +47,7 @@ test('a cancelled waiter passes the lock on only when its turn comes', async () 
 })
 
 test('the lock rejects an aborted caller and limits the queue length', async () => {
-  const turn = new Turn()
+  const turn = new FifoLock()
   expect(await turn.take(AbortSignal.abort())).toBe('aborted')
   const release = await taken(turn, signal())
   const leaving = new AbortController()

@@ -2,7 +2,7 @@
 const MAX_WAITING = 64
 
 /** A mutex that serves callers in order of arrival. */
-export class Turn {
+export class FifoLock {
   #last: Promise<void> = Promise.resolve()
   #waiting = 0
 

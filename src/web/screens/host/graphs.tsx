@@ -26,8 +26,8 @@ export function Graphs({ host: { id, cluster, node } }: { host: HostRow }) {
         </Fetched>
         {node !== undefined && (
           <>
-            <Recorded title="CPU" metric="cpu" cluster={cluster} node={node} />
-            <Recorded title="Memory" metric="mem" cluster={cluster} node={node} />
+            <ProxmoxGraph title="CPU" metric="cpu" cluster={cluster} node={node} />
+            <ProxmoxGraph title="Memory" metric="mem" cluster={cluster} node={node} />
           </>
         )}
       </div>
@@ -36,7 +36,7 @@ export function Graphs({ host: { id, cluster, node } }: { host: HostRow }) {
 }
 
 /** Plots the last hour of a metric that Proxmox recorded. */
-function Recorded({
+function ProxmoxGraph({
   title,
   metric,
   cluster,

@@ -2,8 +2,8 @@ import type { HostReport } from '../../../api/status.ts'
 import { holdingGuards } from '../../../api/words/explain.ts'
 import { count } from '../../../core/phrase.ts'
 import { Card } from '../../parts/card.tsx'
-import { Signed, type Tone } from '../../parts/tone.tsx'
-import { Words } from '../../parts/words.tsx'
+import { type Tone, WithStatusIcon } from '../../parts/tone.tsx'
+import { InlineText } from '../../parts/words.tsx'
 
 /**
  * Lists every guard with its explanation. Guards that hold only because the host is healthy are not shown as warnings.
@@ -34,9 +34,9 @@ export function Guards({ report }: { report: HostReport }) {
 function line({ code, sentence }: HostReport['guards'][number], tone: Tone) {
   return (
     <li key={code}>
-      <Signed tone={tone}>
-        <Words text={sentence} /> <span class="dim">{code}</span>
-      </Signed>
+      <WithStatusIcon tone={tone}>
+        <InlineText text={sentence} /> <span class="dim">{code}</span>
+      </WithStatusIcon>
     </li>
   )
 }

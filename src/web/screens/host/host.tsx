@@ -4,7 +4,7 @@ import type { HostReport } from '../../../api/status.ts'
 import { failedRounds, PROBE_RESULTS, powerSentences } from '../../../api/words/explain.ts'
 import { DEFAULT_REASON, operationBrief, operationTitle, requestLines } from '../../../api/words/power.ts'
 import { ActionButton } from '../../actions/button.tsx'
-import { DEFAULT_FOR_MS, pausing, switching } from '../../actions/catalog.ts'
+import { DEFAULT_FOR_MS, pauseAction, switchAction } from '../../actions/catalog.ts'
 import { path } from '../../data/call.ts'
 import { withCountdown } from '../../data/live.ts'
 import { linkTo } from '../../data/route.ts'
@@ -12,7 +12,7 @@ import { HistoryBar, HostState } from '../../overview/hosts.tsx'
 import { Card } from '../../parts/card.tsx'
 import { Fetched, useFetch } from '../../parts/fetched.tsx'
 import { Badge, Note } from '../../parts/tone.tsx'
-import { dotted, Sentences, Words } from '../../parts/words.tsx'
+import { InlineText, joinWithDots, Sentences } from '../../parts/words.tsx'
 import { EventList } from '../events.tsx'
 import { Graphs } from './graphs.tsx'
 import { Guards } from './guards.tsx'
@@ -36,14 +36,14 @@ function Host({ host, overview }: { host: HostRow; overview: Overview }) {
         <div class="row">
           <h1>{id}</h1> <HostState host={host} />
         </div>
-        <p class="dim">{dotted(host.address, `cluster ${cluster}`)}</p>
+        <p class="dim">{joinWithDots(host.address, `cluster ${cluster}`)}</p>
       </div>
       <div class="columns">
         <div class="stack">
           <Fetched from={report}>
             {(value) => (
               <>
-                <State host={host} report={value} />
+                <HostStateCard host={host} report={value} />
                 <Power report={value} />
                 <Guards report={value} />
               </>
@@ -74,18 +74,18 @@ function Host({ host, overview }: { host: HostRow; overview: Overview }) {
   )
 }
 
-function State({ host, report }: { host: HostRow; report: HostReport }) {
+function HostStateCard({ host, report }: { host: HostRow; report: HostReport }) {
   const { id, next } = host
   return (
     <Card title="State">
       {report.sentence && (
         <p>
-          <Words text={report.sentence} />
+          <InlineText text={report.sentence} />
         </p>
       )}
       {next && (
         <Note tone="info">
-          <b>Next:</b> <Words text={withCountdown(next)} />
+          <b>Next:</b> <InlineText text={withCountdown(next)} />
         </Note>
       )}
       <HistoryBar answers={host.answers} />
@@ -110,7 +110,7 @@ function State({ host, report }: { host: HostRow; report: HostReport }) {
               : { order: 'maintenance', host: id, forMs: DEFAULT_FOR_MS, reason: DEFAULT_REASON }
           }
         />
-        <ActionButton action={host.paused ? { order: 'resume', target: id } : pausing(id)} />
+        <ActionButton action={host.paused ? { order: 'resume', target: id } : pauseAction(id)} />
       </div>
     </Card>
   )
@@ -135,7 +135,7 @@ function Power({ report }: { report: HostReport }) {
       {!watchedOnly && (
         <div class="row">
           {(['on', 'off', 'cycle'] as const).map((goal) => (
-            <ActionButton key={goal} action={switching(name, goal)} />
+            <ActionButton key={goal} action={switchAction(name, goal)} />
           ))}
         </div>
       )}

@@ -1,6 +1,6 @@
 import type { Reboot, Reboots } from '../../../api/reboots.ts'
 import { localTime } from '../../../api/words/format.ts'
-import { couldBe, downFor, howSure, SOURCES } from '../../../api/words/why.ts'
+import { confidenceSuffix, describeAlternativeCauses, downtimeSuffix, SOURCES } from '../../../api/words/why.ts'
 import { ADVICE } from '../../../core/reboots/advice.ts'
 import { isExpected, severityOf } from '../../../core/reboots/weight.ts'
 import { path } from '../../data/call.ts'
@@ -33,11 +33,11 @@ function Cause({ reboot }: { reboot: Reboot }) {
       <p class="row">
         <Badge tone={isExpected(reboot) ? 'ok' : SEVERITY_TONE[severityOf(reboot)]}>
           {cause}
-          {howSure(reboot)}
+          {confidenceSuffix(reboot)}
         </Badge>{' '}
         <span class="dim">
           {localTime(began.at)}
-          {downFor(reboot)}
+          {downtimeSuffix(reboot)}
         </span>
       </p>
       <Sentences of={[sentence]} />
@@ -47,7 +47,7 @@ function Cause({ reboot }: { reboot: Reboot }) {
           {lines.length > 0 && <pre>{lines.map(({ source, text }) => `${SOURCES[source]}: ${text}`).join('\n')}</pre>}
           <Facts
             rows={[
-              ['Could be', couldBe(reboot).join(' ')],
+              ['Could be', describeAlternativeCauses(reboot).join(' ')],
               ['Missing', missing.join('; ')],
               ['To do', ADVICE[cause]],
             ]}

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import type { NodeWatchdogStatusAnswer, NodeWatchdogWorkAnswer } from '../../../api/audit.ts'
-import { nodeWatchdogFacts, requestWords } from '../../../api/words/node-watchdog.ts'
+import type { NodeWatchdogStatusResponse, NodeWatchdogWorkResponse } from '../../../api/audit.ts'
+import { describeDisarmRequest, nodeWatchdogFacts } from '../../../api/words/node-watchdog.ts'
 import { ActionButton } from '../../actions/button.tsx'
 import { DEFAULT_FOR_MS } from '../../actions/catalog.ts'
 import { path } from '../../data/call.ts'
@@ -15,7 +15,7 @@ const MAX_STEPS = 6
 type Node = { cluster: string; node: string }
 
 export function NodeWatchdog({ cluster, node }: Node) {
-  const work = useFetch<NodeWatchdogWorkAnswer>(path`/api/v1/nodes/${node}/watchdog/work?cluster=${cluster}`, {
+  const work = useFetch<NodeWatchdogWorkResponse>(path`/api/v1/nodes/${node}/watchdog/work?cluster=${cluster}`, {
     everyMs: 2_000,
   })
   // An inspection logs in to the node, so it starts only on request and not when the screen opens.
@@ -26,7 +26,9 @@ export function NodeWatchdog({ cluster, node }: Node) {
       <Fetched from={work}>
         {({ request, steps }) => (
           <>
-            {request && <Note tone={request.goal === 'disarmed' ? 'warning' : 'info'}>{requestWords(request)}</Note>}
+            {request && (
+              <Note tone={request.goal === 'disarmed' ? 'warning' : 'info'}>{describeDisarmRequest(request)}</Note>
+            )}
             <DatedTimeline
               entries={steps
                 .slice(-MAX_STEPS)
@@ -48,7 +50,7 @@ export function NodeWatchdog({ cluster, node }: Node) {
 }
 
 function Inspection({ cluster, node, working }: Node & { working?: boolean }) {
-  const status = useFetch<NodeWatchdogStatusAnswer>(path`/api/v1/nodes/${node}/watchdog?cluster=${cluster}`, {
+  const status = useFetch<NodeWatchdogStatusResponse>(path`/api/v1/nodes/${node}/watchdog?cluster=${cluster}`, {
     on: working,
     slow: true,
   })

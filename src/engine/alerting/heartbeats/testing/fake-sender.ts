@@ -1,7 +1,7 @@
-import type { BeatOutcome, HeartbeatReport, HeartbeatSender } from '../../../../ports/heartbeat.ts'
+import type { HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../../../ports/heartbeat.ts'
 import type { ManualClock } from '../../../testing/manual-clock.ts'
 
-export type Said = {
+export type RecordedHeartbeat = {
   readonly kind: 'start' | 'beat'
   readonly well: boolean
   readonly reasons: readonly string[]
@@ -12,26 +12,30 @@ export type Said = {
 export class FakeSender implements HeartbeatSender {
   readonly name: string
   readonly type = 'fake'
-  readonly said: Said[] = []
+  readonly said: RecordedHeartbeat[] = []
   readonly #clock: ManualClock
   under = 0
   max = 0
-  answer: (report: HeartbeatReport, signal: AbortSignal) => Promise<BeatOutcome> = async () => ({ ok: true })
+  answer: (report: HeartbeatReport, signal: AbortSignal) => Promise<HeartbeatOutcome> = async () => ({ ok: true })
 
   constructor(name: string, clock: ManualClock) {
     this.name = name
     this.#clock = clock
   }
 
-  beat(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome> {
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
     return this.#take('beat', report, signal)
   }
 
-  start(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome> {
+  start(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
     return this.#take('start', report, signal)
   }
 
-  async #take(kind: Said['kind'], report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome> {
+  async #take(
+    kind: RecordedHeartbeat['kind'],
+    report: HeartbeatReport,
+    signal: AbortSignal,
+  ): Promise<HeartbeatOutcome> {
     const { well, reasons } = report
     this.said.push({ kind, well, reasons, atMs: this.#clock.now().monoMs })
     this.under += 1

@@ -1,12 +1,12 @@
-import type { AlertRows, Transacted } from '../../../../ports/alert-store.ts'
+import type { AlertRows, TransactionResult } from '../../../../ports/alert-store.ts'
 
 /** An in-memory alert store that only implements the key-value records, stored as JSON. */
-export class KeptStore {
+export class FakeRecordStore {
   #rows = new Map<string, string>()
   writable = true
   writes = 0
 
-  transact<T>(work: (rows: AlertRows) => T): Transacted<T> {
+  transact<T>(work: (rows: AlertRows) => T): TransactionResult<T> {
     const draft = new Map(this.#rows)
     let wrote = false
     const rows: Pick<AlertRows, 'keep' | 'kept' | 'forget'> = {

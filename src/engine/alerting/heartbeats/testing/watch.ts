@@ -1,11 +1,11 @@
 import type { AlertUpdate } from '../../../../core/alert-catalog/types.ts'
-import type { Expectation } from '../../../../core/alerts/heartbeats/types.ts'
+import type { ExpectedSender } from '../../../../core/alerts/heartbeats/types.ts'
 import type { At } from '../../../../core/time.ts'
-import type { AlertRows, AlertStore, Transacted } from '../../../../ports/alert-store.ts'
+import type { AlertRows, AlertStore, TransactionResult } from '../../../../ports/alert-store.ts'
 import type { CommitOutcome } from '../../../../ports/journal.ts'
 import { ManualClock } from '../../../testing/manual-clock.ts'
 import { HeartbeatsIn } from '../heartbeats-in.ts'
-import { KeptStore } from './kept-store.ts'
+import { FakeRecordStore } from './kept-store.ts'
 
 const HEALTHY = { well: true, reasons: [] }
 
@@ -21,17 +21,17 @@ export class SettableClock extends ManualClock {
 }
 
 /** Runs a dead man's switch in virtual time and records what it stores and reports. */
-export class Watch {
+export class HeartbeatsInHarness {
   readonly clock = new SettableClock()
-  readonly disk = new KeptStore()
+  readonly disk = new FakeRecordStore()
   readonly emitted: AlertUpdate[] = []
   readonly changes: string[] = []
   accepts: (updates: readonly AlertUpdate[]) => Promise<CommitOutcome> = async () => ({ ok: true })
   switch: HeartbeatsIn
   #life = 0
-  readonly #expectations: readonly Expectation[]
+  readonly #expectations: readonly ExpectedSender[]
 
-  constructor(...expectations: Expectation[]) {
+  constructor(...expectations: ExpectedSender[]) {
     this.#expectations = expectations
     this.switch = this.#make()
     this.switch.start()
@@ -64,7 +64,7 @@ export class Watch {
     const life = this.#life
     const { disk } = this
     const store = {
-      transact: <T>(work: (rows: AlertRows) => T): Transacted<T> =>
+      transact: <T>(work: (rows: AlertRows) => T): TransactionResult<T> =>
         life === this.#life ? disk.transact(work) : { ok: false, code: 'closed', sentence: 'dead' },
     } as unknown as AlertStore
     return new HeartbeatsIn({

@@ -1,11 +1,11 @@
 import type { Strip } from '../../../world/index.ts'
-import { type Bench, type Child, isObject } from '../reply.ts'
+import { type AddressedOutlet, isObject, type RequestContext } from '../reply.ts'
 
 /**
  * Returns the outlet that a request addresses. Like hardware 2.0, it uses only the first child ID and ignores the rest
  * without an error.
  */
-export function childOf(bench: Pick<Bench, 'strip' | 'violate'>, context: unknown): Child {
+export function childOf(bench: Pick<RequestContext, 'strip' | 'violate'>, context: unknown): AddressedOutlet {
   const ids = isObject(context) ? context.child_ids : undefined
   if (!Array.isArray(ids) || ids.length === 0) return 'none'
   if (ids.length > 1) bench.violate('several-children', `${ids.length} child_ids in one request`)
@@ -20,7 +20,7 @@ export function shortChildId(index: number): string {
   return index.toString(16).toUpperCase().padStart(2, '0')
 }
 
-function findChild({ strip, violate }: Pick<Bench, 'strip' | 'violate'>, id: string): Child {
+function findChild({ strip, violate }: Pick<RequestContext, 'strip' | 'violate'>, id: string): AddressedOutlet {
   const outlet = strip.outlets.find((candidate) => childId(strip, candidate.index) === id)
   if (outlet !== undefined) return outlet
   if (id.length <= 2) violate('short-child-id', `child id ${id}`)

@@ -1,11 +1,24 @@
 import { armTimer, clearTimers, type Outlet, readOutlet } from '../../../world/index.ts'
-import { BAD_ARGUMENT, type Bench, type Child, failed, NO_ENTRY, NO_MEMBER, type Reply } from '../reply.ts'
+import {
+  type AddressedOutlet,
+  BAD_ARGUMENT,
+  failed,
+  NO_ENTRY,
+  NO_MEMBER,
+  type Reply,
+  type RequestContext,
+} from '../reply.ts'
 
 /**
  * Handles the countdown timers, which run in lab time. Each outlet has room for one rule, and a rule that has fired
  * still occupies it.
  */
-export function answerCountDown(bench: Bench, method: string, given: Record<string, unknown>, child: Child): Reply {
+export function answerCountDown(
+  bench: RequestContext,
+  method: string,
+  given: Record<string, unknown>,
+  child: AddressedOutlet,
+): Reply {
   if (child === 'none') return BAD_ARGUMENT
   if (child === 'unknown') return NO_ENTRY
   switch (method) {
@@ -21,7 +34,7 @@ export function answerCountDown(bench: Bench, method: string, given: Record<stri
   }
 }
 
-function rules({ world }: Bench, outlet: Outlet): Reply[] {
+function rules({ world }: RequestContext, outlet: Outlet): Reply[] {
   const { timer } = readOutlet(world, outlet)
   if (timer === undefined) return []
   const remain = timer.fired ? 0 : Math.ceil(timer.remainMs / 1000)
@@ -29,7 +42,7 @@ function rules({ world }: Bench, outlet: Outlet): Reply[] {
   return [{ id: timer.id, name: timer.name, enable, delay: timer.delaySeconds, act: timer.on ? 1 : 0, remain }]
 }
 
-function addRule({ world }: Bench, given: Record<string, unknown>, outlet: Outlet): Reply {
+function addRule({ world }: RequestContext, given: Record<string, unknown>, outlet: Outlet): Reply {
   const { enable, delay, act, name } = given
   const sound =
     enable === 1 &&

@@ -1,12 +1,12 @@
 import { afterEach, describe, expect, test } from 'vitest'
-import { child, cleanUp, codes, DEVICE, isOn, OK, relay, SYSINFO, shaken, start } from '../test-bench.ts'
+import { child, cleanUp, codes, connectedClient, DEVICE, isOn, OK, relay, SYSINFO, start } from '../test-bench.ts'
 
 afterEach(cleanUp)
 
 describe('the HS300 dialect', () => {
   test('the HS300 switches one outlet and reports its state and power', async () => {
     const lab = await start()
-    const client = await shaken(lab)
+    const client = await connectedClient(lab)
     const meter = async (outlet: number) =>
       (await client.query({ ...child(outlet), emeter: { get_realtime: {} } })).emeter.get_realtime
     expect(await meter(0)).toMatchObject({ power_mw: 60_000, voltage_mv: 120_000, current_ma: 500, slot_id: 0 })
@@ -38,7 +38,7 @@ describe('the HS300 dialect', () => {
 
   test('the HS300 records a violation for multiple, missing, short or double-prefixed child IDs', async () => {
     const lab = await start()
-    const client = await shaken(lab)
+    const client = await connectedClient(lab)
     const set = (ids: string[] | undefined, state: unknown = 0) =>
       client.query({ ...(ids && { context: { child_ids: ids } }), system: { set_relay_state: { state } } })
     expect(await set([`${DEVICE}00`, `${DEVICE}01`])).toEqual(OK)
@@ -63,7 +63,7 @@ describe('the HS300 dialect', () => {
   test('an HS300 that lists two-digit child IDs still requires the full ID in commands', async () => {
     const lab = await start()
     lab.strip('strip').set({ twoDigitChildIds: true })
-    const client = await shaken(lab)
+    const client = await connectedClient(lab)
     const { children } = (await client.query(SYSINFO)).system.get_sysinfo
     expect(children.map((c: { id: string }) => c.id)).toEqual(['00', '01', '02', '03', '04', '05'])
     expect(await client.query(relay(5, 0))).toEqual(OK)
@@ -72,7 +72,7 @@ describe('the HS300 dialect', () => {
 
   test('the HS300 has one countdown rule per outlet, which fires in lab time, unless it has no timers', async () => {
     const lab = await start({ timeScale: 1000 })
-    const client = await shaken(lab)
+    const client = await connectedClient(lab)
     const count = (method: string, given = {}) => client.query({ ...child(0), count_down: { [method]: given } })
     const rule = { enable: 1, delay: 660, act: 1, name: 'restore' }
     expect((await count('add_rule', rule)).count_down.add_rule).toMatchObject({ err_code: 0 })
@@ -95,7 +95,7 @@ describe('the HS300 dialect', () => {
 
   test('the HS300 returns an error for unknown modules and methods', async () => {
     const lab = await start()
-    const client = await shaken(lab)
+    const client = await connectedClient(lab)
     expect(await client.query({ schedule: { get_rules: {} } })).toEqual({
       schedule: { err_code: -1, err_msg: 'module not support' },
     })

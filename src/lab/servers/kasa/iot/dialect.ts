@@ -1,4 +1,12 @@
-import { type Bench, type Child, type Dialect, isObject, NO_MODULE, type Reply, type RequestKind } from '../reply.ts'
+import {
+  type AddressedOutlet,
+  type Dialect,
+  isObject,
+  NO_MODULE,
+  type Reply,
+  type RequestContext,
+  type RequestKind,
+} from '../reply.ts'
 import { childOf } from './child.ts'
 import { answerCountDown } from './count-down.ts'
 import { answerMeter } from './emeter.ts'
@@ -19,7 +27,7 @@ export const iotDialect: Dialect = {
   },
 }
 
-function answerRequest(bench: Bench, request: Record<string, unknown>): Reply {
+function answerRequest(bench: RequestContext, request: Record<string, unknown>): Reply {
   const child = childOf(bench, request.context)
   const reply: Reply = {}
   for (const [module, methods] of Object.entries(request)) {
@@ -29,7 +37,12 @@ function answerRequest(bench: Bench, request: Record<string, unknown>): Reply {
   return reply
 }
 
-function answerModule(bench: Bench, module: string, methods: Record<string, unknown>, child: Child): Reply {
+function answerModule(
+  bench: RequestContext,
+  module: string,
+  methods: Record<string, unknown>,
+  child: AddressedOutlet,
+): Reply {
   if (module === 'emeter' && bench.faults.meter === 'none') return NO_MODULE
   if (module === 'count_down' && !bench.strip.hasTimers) return NO_MODULE
   const answer = { system: answerSystem, emeter: answerMeter, count_down: answerCountDown }[module]

@@ -1,12 +1,17 @@
 import { readOutlet } from '../../../world/index.ts'
-import { type Bench, type Child, NO_ENTRY, NO_MEMBER, type Reply } from '../reply.ts'
+import { type AddressedOutlet, NO_ENTRY, NO_MEMBER, type Reply, type RequestContext } from '../reply.ts'
 
 const VOLTS = 120
 
 /**
  * Returns the meter reading of one outlet. Newer firmware reports milli-units, and older firmware floats without units.
  */
-export function answerMeter(bench: Bench, method: string, _given: Record<string, unknown>, named: Child): Reply {
+export function answerMeter(
+  bench: RequestContext,
+  method: string,
+  _given: Record<string, unknown>,
+  named: AddressedOutlet,
+): Reply {
   if (method !== 'get_realtime') return NO_MEMBER
   // A recording of an HS300 shows that it reports its first outlet if the request names none.
   const child = named === 'none' ? (bench.strip.outlets[0] ?? 'unknown') : named

@@ -1,14 +1,27 @@
 import { type OutletView, readOutlets } from '../../../world/index.ts'
-import { BAD_ARGUMENT, type Bench, type Child, NO_ENTRY, NO_MEMBER, type Reply, switchOutlet } from '../reply.ts'
+import {
+  type AddressedOutlet,
+  BAD_ARGUMENT,
+  NO_ENTRY,
+  NO_MEMBER,
+  type Reply,
+  type RequestContext,
+  switchOutlet,
+} from '../reply.ts'
 import { shortChildId } from './child.ts'
 
-export function answerSystem(bench: Bench, method: string, given: Record<string, unknown>, child: Child): Reply {
+export function answerSystem(
+  bench: RequestContext,
+  method: string,
+  given: Record<string, unknown>,
+  child: AddressedOutlet,
+): Reply {
   if (method === 'get_sysinfo') return sysinfo(bench)
   if (method === 'set_relay_state') return setRelayState(bench, given.state, child)
   return NO_MEMBER
 }
 
-function sysinfo({ world, strip, faults }: Pick<Bench, 'world' | 'strip' | 'faults'>): Reply {
+function sysinfo({ world, strip, faults }: Pick<RequestContext, 'world' | 'strip' | 'faults'>): Reply {
   const children = readOutlets(world, strip).map((view) => describeChild(view, faults.twoDigitChildIds, strip.deviceId))
   return {
     sw_ver: '1.1.2 Build 241220 Rel.171333',
@@ -45,7 +58,7 @@ function describeChild(view: OutletView, twoDigits: boolean, deviceId: string): 
   }
 }
 
-function setRelayState(bench: Bench, state: unknown, child: Child): Reply {
+function setRelayState(bench: RequestContext, state: unknown, child: AddressedOutlet): Reply {
   const { strip, violate } = bench
   if (state !== 0 && state !== 1) return BAD_ARGUMENT
   if (child === 'unknown') return NO_ENTRY

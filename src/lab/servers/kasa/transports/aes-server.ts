@@ -2,7 +2,7 @@ import { constants, createCipheriv, createDecipheriv, createPublicKey, hash, pub
 import type { Device } from '../device.ts'
 import { isObject, parseObject, type Reply } from '../reply.ts'
 import type { Credentials } from './klap-cipher.ts'
-import { type Handled, json, type WebRequest } from './web-server.ts'
+import { json, type TransportResult, type WebRequest } from './web-server.ts'
 
 const SESSION_GONE = 9999
 
@@ -23,7 +23,7 @@ export class AesServer {
     this.#session = undefined
   }
 
-  handle({ url, body, cookie }: WebRequest, credentials: Credentials): Handled {
+  handle({ url, body, cookie }: WebRequest, credentials: Credentials): TransportResult {
     if (url.pathname !== '/app')
       return { status: 200, body: Buffer.from('<html><body><center>200 OK</center></body></html>') }
     const { method, params } = parseObject(body.toString()) ?? {}
@@ -34,7 +34,7 @@ export class AesServer {
     if (session === undefined || session.id !== cookie) return json({ error_code: SESSION_GONE })
     const text = unseal(session, String(params.request))
     if (text === undefined) {
-      this.#device.violate('bad-signature', 'a request that cannot be decrypted')
+      this.#device.recordViolation('bad-signature', 'a request that cannot be decrypted')
       return json({ error_code: -1005 })
     }
     const inner = parseObject(text)
@@ -45,7 +45,7 @@ export class AesServer {
     return { text, seal: (answer) => seal(session, answer), endSession: () => this.clear() }
   }
 
-  #handshake(pem: string): Handled {
+  #handshake(pem: string): TransportResult {
     const { site, faults } = this.#device
     const secret = site.randomBytes(32)
     const key = wrap(pem, secret)

@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http'
-import type { Answer, Device } from '../device.ts'
+import type { Device, DeviceResponse } from '../device.ts'
 import { badSignature, wireGarbage } from './wire-garbage.ts'
 
 const PIECE_BYTES = 7
@@ -8,7 +8,7 @@ const PIECE_BYTES = 7
 export async function deliver(
   device: Device,
   response: ServerResponse,
-  answer: Answer,
+  answer: DeviceResponse,
   seal: (text: string) => Buffer,
 ): Promise<void> {
   const { socket } = response

@@ -1,13 +1,21 @@
 import type { IncomingMessage } from 'node:http'
 
 /** Headers that ordinary HTTP clients send but that the device's embedded server cannot handle. */
-const ODD_HEADERS = ['accept-language', 'upgrade', 'expect', 'transfer-encoding', 'origin', 'referer', 'http2-settings']
+const UNSUPPORTED_HEADERS = [
+  'accept-language',
+  'upgrade',
+  'expect',
+  'transfer-encoding',
+  'origin',
+  'referer',
+  'http2-settings',
+]
 
 /** Returns the reason why the device would reject a request with 400, or undefined if it would accept it. */
 export function unusualHttp(request: IncomingMessage): string | undefined {
   if (request.method !== 'POST') return `method ${request.method}`
   for (const name of Object.keys(request.headers)) {
-    if (ODD_HEADERS.includes(name) || name.startsWith('sec-fetch-')) return `header ${name}`
+    if (UNSUPPORTED_HEADERS.includes(name) || name.startsWith('sec-fetch-')) return `header ${name}`
   }
   if (!/^\d+$/.test(request.headers['content-length'] ?? '')) return 'no content-length'
   const connection = request.headers.connection?.toLowerCase() ?? 'keep-alive'

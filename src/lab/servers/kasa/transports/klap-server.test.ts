@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { afterEach, describe, expect, test } from 'vitest'
 import { SETUP_CREDENTIALS } from '../../index.ts'
-import { cleanUp, clientOf, codes, DEVICE, relay, SYSINFO, shaken, start } from '../test-bench.ts'
+import { cleanUp, clientOf, codes, connectedClient, DEVICE, relay, SYSINFO, start } from '../test-bench.ts'
 import { post } from '../test-client.ts'
 
 afterEach(cleanUp)
@@ -12,7 +12,7 @@ describe('KLAP sessions', () => {
     ['klap-v2', 2],
   ] as const)('a %s client can complete the handshake and send a request', async (transport, version) => {
     const lab = await start({ transport })
-    const client = await shaken(lab, { version })
+    const client = await connectedClient(lab, { version })
     expect(client.setCookie).toMatch(/^TP_SESSIONID=[0-9A-F]{32};TIMEOUT=86400$/)
     const { system } = await client.query(SYSINFO)
     expect(system.get_sysinfo).toMatchObject({ model: 'HS300(US)', hw_ver: '2.0', child_num: 6, feature: 'TIM:ENE' })
@@ -55,12 +55,12 @@ describe('KLAP sessions', () => {
 
   test('a wrong sequence number or signature ends a KLAP session', async () => {
     const lab = await start()
-    const skipping = await shaken(lab)
+    const skipping = await connectedClient(lab)
     skipping.sequence += 1
     expect((await skipping.send(SYSINFO)).status).toBe(403)
     skipping.sequence -= 2
     expect((await skipping.send(SYSINFO)).status).toBe(403)
-    const spoilt = await shaken(lab)
+    const spoilt = await connectedClient(lab)
     spoilt.sequence += 1
     const body = spoilt.body(SYSINFO)
     body[0] = body[0]! ^ 1
@@ -72,7 +72,7 @@ describe('KLAP sessions', () => {
 
   test('KLAP rejects a replayed request', async () => {
     const lab = await start()
-    const client = await shaken(lab)
+    const client = await connectedClient(lab)
     await client.query(relay(3, 0))
     client.sequence -= 1
     expect((await client.send(relay(3, 0))).status).toBe(403)
@@ -80,7 +80,7 @@ describe('KLAP sessions', () => {
 
   test('KLAP returns 400 for unusual HTTP headers and for cookies with attributes', async () => {
     const lab = await start()
-    const client = await shaken(lab)
+    const client = await connectedClient(lab)
     expect((await client.send(SYSINFO, { 'Accept-Language': '*' })).status).toBe(400)
     expect((await client.send(SYSINFO, { 'Sec-Fetch-Mode': 'cors' })).status).toBe(400)
     expect((await client.send(SYSINFO, { Cookie: client.setCookie })).status).toBe(400)
@@ -96,7 +96,7 @@ describe('KLAP sessions', () => {
     const lab = await start({ timeScale: 1000 })
     const strip = lab.strip('strip')
     strip.set({ sessionDiesAfterOneRequest: true })
-    const client = await shaken(lab)
+    const client = await connectedClient(lab)
     await client.query(SYSINFO)
     expect((await client.send(SYSINFO)).status).toBe(403)
     strip.set({ sessionDiesAfterOneRequest: false })
@@ -106,13 +106,13 @@ describe('KLAP sessions', () => {
       () => lab.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'F'.repeat(40) }),
     ]) {
       strip.set({ sessionTimeoutSeconds: 86_400 })
-      const fresh = await shaken(lab)
+      const fresh = await connectedClient(lab)
       await fresh.query(SYSINFO)
       await kill()
       expect((await fresh.send(SYSINFO)).status).toBe(403)
     }
     strip.set({ sessionTimeoutSeconds: 86_400 })
-    const last = await shaken(lab)
+    const last = await connectedClient(lab)
     await lab.act({ kind: 'strip-reboot', strip: 'strip', outlets: 'last' })
     expect(await lab.until((state) => state.strips[0]!.reachable, 5000)).toBe(true)
     await lab.settled()

@@ -2,14 +2,14 @@ import { setTimeout } from 'node:timers/promises'
 import type { Device } from '../device.ts'
 import { sequenceOf } from './http-manners.ts'
 import type { KlapSessions, SessionRules } from './klap-sessions.ts'
-import { empty, type Handled, json, type WebRequest } from './web-server.ts'
+import { empty, json, type TransportResult, type WebRequest } from './web-server.ts'
 
 export async function handleKlap(
   device: Device,
   sessions: KlapSessions,
   rules: SessionRules,
   request: WebRequest,
-): Promise<Handled> {
+): Promise<TransportResult> {
   switch (request.url.pathname) {
     case '/app/handshake1': {
       if (device.faults.slowHandshakeMs > 0) await setTimeout(device.faults.slowHandshakeMs)
@@ -29,16 +29,16 @@ export async function handleKlap(
   }
 }
 
-function open(device: Device, sessions: KlapSessions, { url, cookie, body }: WebRequest): Handled {
+function open(device: Device, sessions: KlapSessions, { url, cookie, body }: WebRequest): TransportResult {
   const sequence = sequenceOf(url)
   if (sequence === undefined) return malformed(device, `no signed sequence number in ${url.search}`)
   const opened = sessions.open(cookie, sequence, body, device.faults.sessionTimeoutSeconds)
   if (opened.ok) return { text: opened.text, seal: opened.seal, endSession: () => sessions.drop(cookie) }
-  if (opened.violation !== undefined) device.violate(opened.violation, opened.detail)
+  if (opened.violation !== undefined) device.recordViolation(opened.violation, opened.detail)
   return empty(403)
 }
 
-function malformed(device: Device, detail: string): Handled {
-  device.violate('malformed-request', detail)
+function malformed(device: Device, detail: string): TransportResult {
+  device.recordViolation('malformed-request', detail)
   return empty(400)
 }

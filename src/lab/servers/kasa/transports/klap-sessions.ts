@@ -24,7 +24,7 @@ type Session = {
   open: boolean
 }
 
-export type Opened =
+export type DecryptResult =
   | { readonly ok: true; readonly text: string; seal(text: string): Buffer }
   | { readonly ok: false; readonly violation?: ViolationCode; readonly detail: string }
 
@@ -89,7 +89,7 @@ export class KlapSessions {
   /**
    * Decrypts a request. The session is dropped unless the request has the next sequence number and a valid signature.
    */
-  open(id: string, sequence: number, body: Buffer, timeoutSeconds: number): Opened {
+  open(id: string, sequence: number, body: Buffer, timeoutSeconds: number): DecryptResult {
     const session = this.#find(id, timeoutSeconds * 1000)
     if (session === undefined) return { ok: false, detail: 'no such session' }
     if (!session.open) return this.#refuse(id, 'malformed-request', 'a request before the second handshake')
@@ -103,7 +103,7 @@ export class KlapSessions {
     return { ok: true, text, seal: (answer) => seal(session.keys, sequence, answer) }
   }
 
-  #refuse(id: string, violation: ViolationCode, detail: string): Opened {
+  #refuse(id: string, violation: ViolationCode, detail: string): DecryptResult {
     this.drop(id)
     return { ok: false, violation, detail }
   }

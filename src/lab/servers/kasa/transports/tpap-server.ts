@@ -3,7 +3,7 @@ import type { Device } from '../device.ts'
 import { isObject, MAC, parseObject, type Reply } from '../reply.ts'
 import type { Credentials } from './klap-cipher.ts'
 import { startVerifier, type Verifier } from './tpap-verifier.ts'
-import { empty, type Handled, json, type WebRequest } from './web-server.ts'
+import { empty, json, type TransportResult, type WebRequest } from './web-server.ts'
 
 const ITERATIONS = 3000
 const MAX_FAILED_LOGINS = 15
@@ -32,7 +32,7 @@ export class TpapServer {
     this.#session = undefined
   }
 
-  handle({ url, body, port }: WebRequest, credentials: Credentials): Handled {
+  handle({ url, body, port }: WebRequest, credentials: Credentials): TransportResult {
     if (url.pathname.startsWith('/stok=')) return this.#open(url.pathname, body)
     if (url.pathname !== '/') return empty(403)
     const { method, params } = parseObject(body.toString()) ?? {}
@@ -106,7 +106,7 @@ export class TpapServer {
     return { error_code: 0, result: { dev_confirm: agreed.confirm.toString('base64'), stok, start_seq: sequence } }
   }
 
-  #open(path: string, body: Buffer): Handled {
+  #open(path: string, body: Buffer): TransportResult {
     const session = this.#session
     if (session === undefined || path !== `/stok=${session.stok}/ds`) return json({ error_code: -2203 })
     const nonce = Buffer.from(session.nonce)
@@ -116,7 +116,10 @@ export class TpapServer {
     const text = isNext ? unseal(session.key, nonce, body) : undefined
     if (text !== undefined)
       return { text, seal: (answer) => seal(session.key, nonce, answer), endSession: () => this.clear() }
-    this.#device.violate(isNext ? 'bad-signature' : 'bad-sequence', 'a request that does not fit its TPAP session')
+    this.#device.recordViolation(
+      isNext ? 'bad-signature' : 'bad-sequence',
+      'a request that does not fit its TPAP session',
+    )
     this.clear()
     return json({ error_code: -2203 })
   }

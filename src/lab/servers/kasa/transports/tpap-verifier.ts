@@ -42,7 +42,7 @@ export function startVerifier(context: Buffer, stretched: Buffer, random: Buffer
       const v = encode(times(G, (w1 * y) % ORDER))
       const nobody = Buffer.alloc(0)
       const transcript = createHash('sha256')
-      for (const part of [context, nobody, nobody, encode(M), encode(N), clientShare, share, z, v, shortest(w0)]) {
+      for (const part of [context, nobody, nobody, encode(M), encode(N), clientShare, share, z, v, encodeMinimal(w0)]) {
         transcript.update(Buffer.of(part.length, 0, 0, 0, 0, 0, 0, 0)).update(part)
       }
       const main = transcript.digest()
@@ -60,7 +60,7 @@ export function startVerifier(context: Buffer, stretched: Buffer, random: Buffer
 }
 
 /** Encodes a number in as few bytes as possible. A sign byte is added only if it makes the length even. */
-function shortest(value: bigint): Buffer {
+function encodeMinimal(value: bigint): Buffer {
   const digits = value.toString(16)
   const hex = digits.length % 2 === 0 ? digits : `0${digits}`
   return Buffer.from(hex.length % 4 === 2 && hex >= '8' ? `00${hex}` : hex, 'hex')

@@ -5,13 +5,13 @@ import {
   cleanUp,
   clientOf,
   codes,
+  connectedClient,
   DEVICE,
   failure,
   isOn,
   OK,
   relay,
   SYSINFO,
-  shaken,
   start,
   xorClientOf,
 } from '../test-bench.ts'
@@ -87,7 +87,7 @@ describe('transports', () => {
 
   test('connections to an offline strip time out, its relays keep their state, and it responds again when online', async () => {
     const lab = await start()
-    const client = await shaken(lab)
+    const client = await connectedClient(lab)
     await lab.act({ kind: 'strip-offline', strip: 'strip' })
     expect(await failure(client.send(relay(0, 0), {}, 300))).toBe('TIMEOUT')
     expect(await failure(post(`${client.base}/app/handshake1`, Buffer.alloc(16), {}, false, 300))).toBe('TIMEOUT')

@@ -8,20 +8,22 @@ const MAX_BODY_BYTES = 16_384
 /** A request to the device. `cookie` is the session ID, or an empty string if there is none. */
 export type WebRequest = { readonly url: URL; readonly body: Buffer; readonly cookie: string; readonly port: number }
 
-type Plain = { readonly status: number; readonly body: Buffer; readonly setCookie?: string }
+type PlainResponse = { readonly status: number; readonly body: Buffer; readonly setCookie?: string }
 
 /** Either a response from the transport itself, or a decrypted request for the device to execute. */
-export type Handled = Plain | { readonly text: string; seal(answer: string): Buffer; endSession(): void }
+export type TransportResult =
+  | PlainResponse
+  | { readonly text: string; seal(answer: string): Buffer; endSession(): void }
 
-export const empty = (status: number): Plain => ({ status, body: Buffer.alloc(0) })
-export const json = (value: object): Plain => ({ status: 200, body: Buffer.from(JSON.stringify(value)) })
+export const empty = (status: number): PlainResponse => ({ status, body: Buffer.alloc(0) })
+export const json = (value: object): PlainResponse => ({ status: 200, body: Buffer.from(JSON.stringify(value)) })
 
 type WebContext = {
   readonly device: Device
   /** Reports whether the simulated network currently lets the device respond. */
   readonly answers: () => boolean
   readonly transport: () => string
-  readonly handle: (request: WebRequest) => Handled | Promise<Handled>
+  readonly handle: (request: WebRequest) => TransportResult | Promise<TransportResult>
 }
 
 /** Creates the device's HTTP server. It does not listen; pass connections to it with `emit('connection', socket)`. */
@@ -76,8 +78,8 @@ async function answer(
   const odd = unusualHttp(request)
   const cookie = sessionCookie(request)
   if (odd !== undefined || cookie === 'unclean') {
-    if (odd !== undefined) device.violate('unusual-http', odd)
-    else device.violate('cookie-with-attributes', 'the cookie holds more than the session')
+    if (odd !== undefined) device.recordViolation('unusual-http', odd)
+    else device.recordViolation('cookie-with-attributes', 'the cookie holds more than the session')
     return send(device, response, 400, Buffer.alloc(0))
   }
   const url = new URL(request.url ?? '/', 'http://strip.invalid')

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import type { Answer, Device } from '../device.ts'
+import type { Device, DeviceResponse } from '../device.ts'
 import { wireGarbage } from './wire-garbage.ts'
 import { xorFrame, xorUnseal } from './xor-cipher.ts'
 
@@ -14,14 +14,14 @@ export function serveXor(device: Device, socket: Socket, answers: () => boolean)
     if (!answers()) return
     pending = Buffer.concat([pending, chunk])
     if (working) {
-      device.violate('concurrent-query', 'more was sent before the answer came')
+      device.recordViolation('concurrent-query', 'more was sent before the answer came')
       socket.resetAndDestroy()
       return
     }
     if (pending.length < 4) return
     const length = pending.readUInt32BE()
     if (length > MAX_FRAME_BYTES) {
-      device.violate('malformed-request', `a frame of ${length} bytes`)
+      device.recordViolation('malformed-request', `a frame of ${length} bytes`)
       socket.resetAndDestroy()
       return
     }
@@ -56,7 +56,7 @@ async function exchange(device: Device, socket: Socket, request: Buffer, answers
   }
 }
 
-async function deliver(device: Device, socket: Socket, answer: Answer): Promise<void> {
+async function deliver(device: Device, socket: Socket, answer: DeviceResponse): Promise<void> {
   if (answer.how === 'silence') return
   if (answer.how === 'cut') {
     socket.resetAndDestroy()
@@ -71,7 +71,7 @@ async function deliver(device: Device, socket: Socket, answer: Answer): Promise<
   if (device.faults.closesConnections) socket.end()
 }
 
-function sendGarbage(device: Device, socket: Socket, answer: Extract<Answer, { how: 'garbage' }>): void {
+function sendGarbage(device: Device, socket: Socket, answer: Extract<DeviceResponse, { how: 'garbage' }>): void {
   const frame = xorFrame(answer.text)
   switch (answer.garbage) {
     case 'not-json':

@@ -1,12 +1,12 @@
-import { WAY_OUT } from '../exchange.ts'
+import { COMPATIBILITY_HINT } from '../exchange.ts'
 import { type Endpoint, post } from '../http.ts'
 import {
   type Handshake,
   handshakeFailure,
-  type Link,
   parseSessionCookie,
   requestFailure,
   type Session,
+  type TransportContext,
 } from '../session.ts'
 import { decrypt, deriveKeys, encrypt, type KlapKeys, nextSeq } from './cipher.ts'
 import { clientProof, type KlapVersion, matchProof } from './hash.ts'
@@ -18,7 +18,7 @@ const PROOF_BYTES = 32
  * Implements KLAP ("SHIP 2.0"): a two-step HTTP handshake in which the device authenticates first, then encrypted
  * requests.
  */
-export function klapHandshake({ endpoint, account, runtime }: Link): Handshake {
+export function klapHandshake({ endpoint, account, runtime }: TransportContext): Handshake {
   return async (signal) => {
     const local = runtime.randomBytes(SEED_BYTES)
     const first = await post(endpoint, '/app/handshake1', local, {}, signal)
@@ -35,8 +35,8 @@ export function klapHandshake({ endpoint, account, runtime }: Link): Handshake {
     const remote = first.body.subarray(0, SEED_BYTES)
     const match = matchProof(first.body.subarray(SEED_BYTES), local, remote, account.candidates())
     if (match === undefined)
-      return handshakeFailure('mismatch', `${account.refusal()} (if the account is right, ${WAY_OUT})`)
-    account.proven(match.credentials)
+      return handshakeFailure('mismatch', `${account.refusal()} (if the account is right, ${COMPATIBILITY_HINT})`)
+    account.rememberAccepted(match.credentials)
     const proof = clientProof(match.version, local, remote, match.auth)
     const second = await post(endpoint, '/app/handshake2', proof, { Cookie: given.cookie }, signal)
     if (!second.ok) return handshakeFailure(second.cause, second.what)

@@ -1,6 +1,14 @@
 import { connect } from 'node:net'
-import { spell } from '../../../../core/phrase.ts'
-import { always, type Cause, discard, type Exchanged, socketFailure, TOO_OLD, type Transport } from '../exchange.ts'
+import { durationText } from '../../../../core/phrase.ts'
+import {
+  alwaysSend,
+  DEADLINE_PASSED,
+  type ExchangeResult,
+  type FailureCause,
+  resetConnection,
+  socketFailure,
+  type Transport,
+} from '../exchange.ts'
 import type { Endpoint } from '../http.ts'
 import { readFrame, xorFrame } from './cipher.ts'
 
@@ -21,7 +29,7 @@ export class XorTransport implements Transport {
   /** There is nothing to prepare, because each request opens its own connection. */
   async makeReady(): Promise<void> {}
 
-  exchange(question: string, signal: AbortSignal, mayLeave = always): Promise<Exchanged> {
+  exchange(question: string, signal: AbortSignal, mayLeave = alwaysSend): Promise<ExchangeResult> {
     if (signal.aborted) {
       return Promise.resolve({
         ok: false,
@@ -32,28 +40,28 @@ export class XorTransport implements Transport {
       })
     }
     const { address, port, timeoutMs } = this.#endpoint
-    const { promise, resolve } = Promise.withResolvers<Exchanged>()
+    const { promise, resolve } = Promise.withResolvers<ExchangeResult>()
     const socket = connect({ host: address, port })
     let received: Buffer = Buffer.alloc(0)
     let sent = false
-    const settle = (result: Exchanged) => {
+    const settle = (result: ExchangeResult) => {
       clearTimeout(timer)
       signal.removeEventListener('abort', onAbort)
       if (result.ok) socket.destroy()
-      else discard(socket)
+      else resetConnection(socket)
       resolve(result)
     }
-    const fail = (cause: Cause, what: string) => {
+    const fail = (cause: FailureCause, what: string) => {
       settle({ ok: false, cause, what, sent, stage: sent ? 'request' : 'connect' })
     }
     const onAbort = () => fail('aborted', 'the call was cancelled')
     const timer = setTimeout(() => {
       const what = sent ? 'no complete response' : 'no connection'
-      fail('timeout', `${what} on port ${port} within ${spell(timeoutMs)}`)
+      fail('timeout', `${what} on port ${port} within ${durationText(timeoutMs)}`)
     }, timeoutMs)
     signal.addEventListener('abort', onAbort, { once: true })
     socket.on('connect', () => {
-      if (!mayLeave()) return settle(TOO_OLD)
+      if (!mayLeave()) return settle(DEADLINE_PASSED)
       sent = true
       socket.write(xorFrame(question))
     })

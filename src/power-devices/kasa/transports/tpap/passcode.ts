@@ -5,7 +5,7 @@ import type { Credentials } from '../account.ts'
 const DEFAULT_SEED = 'GqY5o136oa4i6VprTlMW2DpVXxmfW8'
 
 /** The format in which the device stores the password, from `extra_crypt` in its reply to `pake_register`. */
-export type StoredAs = { readonly type?: string; readonly params?: Readonly<Record<string, unknown>> }
+export type PasswordFormat = { readonly type?: string; readonly params?: Readonly<Record<string, unknown>> }
 
 const octetsOf = (mac: string): string[] => mac.toUpperCase().match(/[0-9A-F]{2}/g) ?? []
 
@@ -23,7 +23,7 @@ export function defaultPasscode(mac: string): string {
  */
 export function accountPasscode(
   { username, password }: Credentials,
-  { type, params = {} }: StoredAs,
+  { type, params = {} }: PasswordFormat,
   mac: string,
 ): string | undefined {
   if (!type) return `${username}/${password}`

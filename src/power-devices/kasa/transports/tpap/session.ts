@@ -2,20 +2,20 @@ import { createCipheriv, createDecipheriv, hash, hkdfSync, pbkdf2, timingSafeEqu
 import { promisify } from 'node:util'
 import { z } from 'zod'
 import { parseJson } from '../../../../core/json.ts'
-import { LoginPause } from '../../../login-pause.ts'
-import { type ExchangeFailure, WAY_OUT } from '../exchange.ts'
+import { LoginBackoff } from '../../../login-pause.ts'
+import { COMPATIBILITY_HINT, type ExchangeFailure } from '../exchange.ts'
 import { type Endpoint, post } from '../http.ts'
 import {
   DEFAULT_TIMEOUT_SECONDS,
-  firstAnswer,
   type Handshake,
   handshakeFailure,
-  type Link,
+  parseFirstReply,
   requestFailure,
   type Session,
   type Step,
+  type TransportContext,
 } from '../session.ts'
-import { accountPasscode, defaultPasscode, type StoredAs } from './passcode.ts'
+import { accountPasscode, defaultPasscode, type PasswordFormat } from './passcode.ts'
 import { prove } from './spake2plus.ts'
 
 /*
@@ -71,14 +71,14 @@ const challenge = z.object({
 const grant = z.object({ dev_confirm: bytes, sessionId: token, stok: token, start_seq: integer })
 
 type Offer = z.output<typeof offer>
-type Passcode = { readonly type: 'userpw' | 'default_userpw'; of(storedAs: StoredAs): string | undefined }
+type Passcode = { readonly type: 'userpw' | 'default_userpw'; of(storedAs: PasswordFormat): string | undefined }
 
 const unsupported = (variant: string): ExchangeFailure =>
-  handshakeFailure('unsupported', `it speaks TPAP with ${variant}, which is not supported: ${WAY_OUT}`)
+  handshakeFailure('unsupported', `it speaks TPAP with ${variant}, which is not supported: ${COMPATIBILITY_HINT}`)
 
 /** Implements TPAP: a SPAKE2+ login in which both sides prove that they know the password, then AES-CCM requests. */
-export function tpapHandshake(link: Link): Handshake {
-  const pause = new LoginPause(() => link.runtime.monoMs())
+export function tpapHandshake(link: TransportContext): Handshake {
+  const pause = new LoginBackoff(() => link.runtime.monoMs())
   return async (signal) => {
     const offered = await askOffer(link.endpoint, signal)
     if (!offered.ok) return offered
@@ -86,7 +86,8 @@ export function tpapHandshake(link: Link): Handshake {
     if (!passcode.ok) return passcode
     const attempt = `${offered.value.mac} ${passcode.value.of({})}`
     const paused = pause.holds(attempt)
-    if (paused !== undefined) return handshakeFailure('denied', `${paused} (if the account is right, ${WAY_OUT})`)
+    if (paused !== undefined)
+      return handshakeFailure('denied', `${paused} (if the account is right, ${COMPATIBILITY_HINT})`)
     const session = await logIn(link, offered.value, passcode.value, signal)
     if (session.ok) pause.accepted()
     else if (session.cause === 'denied') pause.refused(attempt)
@@ -101,7 +102,7 @@ function postLogin(endpoint: Endpoint, params: object, signal: AbortSignal) {
 
 /** Queries the device's login options. This request is anonymous and does not count as a login attempt. */
 async function askOffer(endpoint: Endpoint, signal: AbortSignal): Promise<Step<Offer>> {
-  const first = firstAnswer(await postLogin(endpoint, { sub_method: 'discover' }, signal), 'TPAP')
+  const first = parseFirstReply(await postLogin(endpoint, { sub_method: 'discover' }, signal), 'TPAP')
   if (!first.ok) return first
   const answer = envelope.safeParse(first.value).data
   if (answer?.error_info?.lockedMinute) return denial(answer)
@@ -110,7 +111,7 @@ async function askOffer(endpoint: Endpoint, signal: AbortSignal): Promise<Step<O
   return value.tpap.tls === 0 ? { ok: true, value } : unsupported('TLS')
 }
 
-function passcodeFor({ account }: Link, { mac, tpap }: Offer): Step<Passcode> {
+function passcodeFor({ account }: TransportContext, { mac, tpap }: Offer): Step<Passcode> {
   if (tpap.pake.includes(PAKE_UNBOUND))
     return { ok: true, value: { type: 'default_userpw', of: () => defaultPasscode(mac) } }
   if (!tpap.pake.some((kind) => PAKE_ACCOUNT.includes(kind))) return unsupported('a login other than by password')
@@ -122,7 +123,7 @@ function passcodeFor({ account }: Link, { mac, tpap }: Offer): Step<Passcode> {
 function denial({ error_code: code, error_info: info }: z.output<typeof envelope>): ExchangeFailure {
   const what = info?.lockedMinute
     ? `it refuses every login for ${info.lockedMinute} min, after too many failed ones`
-    : `it refuses the username and password with error ${code} (if the account is right, ${WAY_OUT})`
+    : `it refuses the username and password with error ${code} (if the account is right, ${COMPATIBILITY_HINT})`
   return handshakeFailure('denied', what)
 }
 
@@ -146,7 +147,7 @@ async function loginStep<T>(
 }
 
 async function logIn(
-  { endpoint, runtime }: Link,
+  { endpoint, runtime }: TransportContext,
   { tpap }: Offer,
   passcode: Passcode,
   signal: AbortSignal,

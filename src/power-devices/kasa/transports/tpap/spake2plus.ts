@@ -52,10 +52,10 @@ export function prove(input: ProverInput): Proof | undefined {
 }
 
 function computePoints({ w0, w1, x, verifierShare }: ProverInput) {
-  const m = checked(Buffer.from(M, 'hex'))
-  const n = checked(Buffer.from(N, 'hex'))
+  const m = validatePoint(Buffer.from(M, 'hex'))
+  const n = validatePoint(Buffer.from(N, 'hex'))
   try {
-    const theirs = checked(verifierShare)
+    const theirs = validatePoint(verifierShare)
     const ours = add(keyOf(scalar(x)).getPublicKey(), multiply(m, scalar(w0)))
     const unmasked = add(theirs, negate(multiply(n, scalar(w0))))
     return { m, n, ours, theirs, z: multiply(unmasked, scalar(x)), v: multiply(unmasked, scalar(w1)) }
@@ -87,7 +87,8 @@ const pointAt = (x: bigint, y: bigint): Buffer => Buffer.concat([Buffer.of(4), b
 const negate = (point: Buffer): Buffer => pointAt(xOf(point), -yOf(point))
 
 /** Returns the point in uncompressed form, and throws if it is not on the curve. */
-const checked = (point: Buffer): Buffer => ECDH.convertKey(point, CURVE, undefined, undefined, 'uncompressed') as Buffer
+const validatePoint = (point: Buffer): Buffer =>
+  ECDH.convertKey(point, CURVE, undefined, undefined, 'uncompressed') as Buffer
 
 function keyOf(secret: bigint): ECDH {
   const key = createECDH(CURVE)
@@ -100,7 +101,7 @@ function keyOf(secret: bigint): ECDH {
  * coordinate. Of the two points with that x, the correct one gives the x of (k + 1)P when P is added.
  */
 function multiply(point: Buffer, k: bigint): Buffer {
-  const even = checked(Buffer.concat([Buffer.of(2), keyOf(k).computeSecret(point)]))
+  const even = validatePoint(Buffer.concat([Buffer.of(2), keyOf(k).computeSecret(point)]))
   const odd = negate(even)
   return xOf(add(even, point)) === numberOf(keyOf(k + 1n).computeSecret(point)) ? even : odd
 }
