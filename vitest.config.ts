@@ -9,7 +9,7 @@ import { CAPPED } from './test/limits/rows.ts'
 /** These tests are CPU-bound and have no real-time deadlines. */
 const COMPUTING = [
   'src/{core,config}/**',
-  'src/app/configuration/read-apart.test.ts',
+  'src/app/configuration/read-in-child.test.ts',
   'test/{sim,released}/**',
   'test/golden/{audit,plans,reboots}/**',
   'test/*',

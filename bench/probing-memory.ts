@@ -4,8 +4,8 @@ import { httpsTargets, icmpTargets } from './probing-targets.ts'
 const [count = 0, port = 0] = process.argv.slice(2).map(Number)
 
 if (count > 0) {
-  const { https } = await import('../src/probes/https.ts')
-  const { icmp } = await import('../src/probes/icmp.ts')
+  const { https } = await import('../src/drivers/probes/https.ts')
+  const { icmp } = await import('../src/drivers/probes/icmp.ts')
   const icmpProbe = await icmp.create()
   const httpsProbe = await https.create()
   const signal = new AbortController().signal

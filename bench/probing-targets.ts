@@ -1,6 +1,6 @@
+import { type HttpsSettings, https } from '../src/drivers/probes/https.ts'
+import { type IcmpSettings, icmp } from '../src/drivers/probes/icmp.ts'
 import type { ProbeTarget } from '../src/ports/probe.ts'
-import { type HttpsSettings, https } from '../src/probes/https.ts'
-import { type IcmpSettings, icmp } from '../src/probes/icmp.ts'
 
 /** Returns distinct loopback addresses, all of which respond. */
 export function loopbackAddresses(count: number): string[] {

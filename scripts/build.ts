@@ -15,7 +15,7 @@ const target = resolve(process.argv[2] ?? join(root, 'dist'))
 const DATA = {
   'src/store/migrations': 'migrations',
   'deploy/node': 'node',
-  'src/ssh/updates/host-scripts': 'host-scripts',
+  'src/clients/ssh/updates/host-scripts': 'host-scripts',
 }
 
 /** Finds the entry points, such as workers, that the code starts with `new URL('./NAME.ts', import.meta.url)`. */

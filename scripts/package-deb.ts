@@ -17,7 +17,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { buildNodeDeb, PACKAGE } from '../src/ssh/node-package/deb.ts'
+import { buildNodeDeb, PACKAGE } from '../src/clients/ssh/node-package/deb.ts'
 import { debFiles, type PackageFile } from './package/deb-files.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))

@@ -45,7 +45,7 @@ function createDevices({ powerDevices }: Configuration): Promise<PowerDevice[]> 
 
 async function loadWakeOnLan({ hosts, ups }: Configuration): Promise<Assembly['wakeOnLan']> {
   if (ups === undefined && hosts.every(({ wakeOnLan }) => wakeOnLan === undefined)) return undefined
-  const { wakeByPacket } = await import('../wake-on-lan/magic-packet.ts')
+  const { wakeByPacket } = await import('../clients/wake-on-lan/magic-packet.ts')
   return ({ mac, broadcast, port }) => wakeByPacket(mac, broadcast, port)
 }
 

@@ -1,4 +1,4 @@
-import { runChild } from '../process/run-child.ts'
+import { runChild } from '../io/process/run-child.ts'
 
 /** The notification settings that systemd passes to a service. See sd_notify(3) and sd_watchdog_enabled(3). */
 export type ServiceWatchdog = { readonly everyMs: number; readonly socket: string }

@@ -7,7 +7,7 @@ import { ROUTES, type RouteName } from '../api/routes.ts'
 import { SOCKET_NAME } from '../api/socket-name.ts'
 import { parseJson } from '../core/json.ts'
 import type { Failure, Result } from '../core/result.ts'
-import { exchange } from '../http-client/exchange.ts'
+import { exchange } from '../io/http-client/exchange.ts'
 import type { Cli } from './cli.ts'
 import type { Exit } from './exit-codes.ts'
 

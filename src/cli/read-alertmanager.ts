@@ -1,5 +1,5 @@
-import { checkAlertmanager } from '../alertmanager/check.ts'
-import { UnquotedScalar } from '../alertmanager/entry.ts'
+import { checkAlertmanager } from '../clients/alertmanager/check.ts'
+import { UnquotedScalar } from '../clients/alertmanager/entry.ts'
 import { formatProblems, type Problem } from '../config/problem.ts'
 import { normalizePastedText } from '../config/slips/as-seen.ts'
 import { explainMistakes, findInvisibleCharacters } from '../config/slips/explain.ts'

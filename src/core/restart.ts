@@ -1,7 +1,7 @@
 import { slowestCommandMsOf } from './operations/command.ts'
 import { startTurningOn } from './operations/turning-off.ts'
 import { durationText } from './phrase.ts'
-import { reportOutletConflicts } from './power/outlet-doubts.ts'
+import { reportOutletConflicts } from './power/outlet-conflicts.ts'
 import { deviceOf, hostsOn } from './power/outlets.ts'
 import { endRequest } from './power/requests.ts'
 import { currentHost, liveRun } from './queries/live-update.ts'

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import type { AlertUpdate, InboxItem } from '../core/alert-catalog/types.ts'
-import { row } from '../core/node-watchdog/testing/sights.ts'
+import { row } from '../core/node-watchdog/testing/observations.ts'
 import type { Evidence } from '../core/state/features/evidence.ts'
 import type { Command } from '../core/state/features/power.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../core/state/initial.ts'

@@ -1,4 +1,4 @@
-import type { NodeWatchdogFacts } from '../core/node-watchdog/inside.ts'
+import type { NodeWatchdogFacts } from '../core/node-watchdog/inspection.ts'
 import type { Failure, Result } from '../core/result.ts'
 
 /**

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, type TestContext, test } from 'vitest'
+import { kasaDriver } from '../../src/drivers/power/kasa/driver.ts'
 import {
   GARBAGE,
   LAB_CREDENTIALS,
@@ -14,7 +15,6 @@ import {
 } from '../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
 import type { DeviceOutcome, OutletReading, PowerDevice } from '../../src/ports/power-device.ts'
-import { kasaDriver } from '../../src/power-devices/kasa/driver.ts'
 import { smallLab } from './site/lab-site.ts'
 import { slowness } from './site/slowness.ts'
 import { PATIENCE_MS, until } from './site/until.ts'

@@ -1,5 +1,6 @@
 import { afterEach, expect, test } from 'vitest'
 import { SystemClock } from '../../src/app/system-clock.ts'
+import { watchCluster } from '../../src/clients/proxmox/watch.ts'
 import type { AddressedAction } from '../../src/core/state/features/cluster-actions.ts'
 import { OLD_CEPH_FLAGS } from '../../src/core/ups/ha/ceph-flags.ts'
 import { DisarmService, journalDisarms } from '../../src/engine/node-watchdog/disarm-service.ts'
@@ -8,7 +9,6 @@ import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.t
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
 import { type ClusterSpec, homeLabWithCluster } from '../../src/lab/world/index.ts'
-import { watchCluster } from '../../src/proxmox/watch.ts'
 
 const NETWORK = await claimNetwork()
 const cleanup: (() => unknown)[] = []

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
+import { watchCluster } from '../../src/clients/proxmox/watch.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import { DeviceQueues } from '../../src/engine/device-queues.ts'
 import { Engine } from '../../src/engine/engine.ts'
@@ -14,7 +15,6 @@ import { SimulatedNodes } from '../../src/lab/servers/simulated-nodes.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
 import type { Cluster } from '../../src/lab/world/index.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { watchCluster } from '../../src/proxmox/watch.ts'
 import { GUESTS, type SiteOptions, updateSite } from '../sim/updates/site.ts'
 
 const NETWORK = await claimNetwork()

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { PacedClock } from '../../src/app/system-clock.ts'
+import { watchNut } from '../../src/clients/nut/watch.ts'
 import { InMemorySecret } from '../../src/config/secret.ts'
 import type { UpsReading } from '../../src/core/state/features/ups-site.ts'
 import { LAB_UPSD_USER, startLab } from '../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
 import { homeLabWithUps } from '../../src/lab/world/index.ts'
-import { watchNut } from '../../src/nut/watch.ts'
 import { until } from './site/until.ts'
 
 test('the NUT client can read the UPS of the lab', async (context) => {

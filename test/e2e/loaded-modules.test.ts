@@ -5,8 +5,8 @@ import { PROGRAM_FROM_SOURCE } from '../faces/program.ts'
 import { openSite } from './site/lab-site.ts'
 
 const OPTIONAL =
-  /(?:notify\/\w+\/notifier|power-devices\/\w+\/device|probes\/\w+\/probe|http-client\/call|api\/openapi|event-stream|cluster-service|ups-service|updates\/step)(?=\.ts$)|(?<=node_modules\/)nodemailer/gm
-const KASA_AND_SOCKETS = ['power-devices/kasa/device', 'probes/socket/probe']
+  /(?:channels\/\w+\/notifier|power\/\w+\/device|probes\/\w+\/probe|http-client\/call|api\/openapi|event-stream|cluster-service|ups-service|updates\/step)(?=\.ts$)|(?<=node_modules\/)nodemailer/gm
+const KASA_AND_SOCKETS = ['power/kasa/device', 'probes/socket/probe']
 
 /** A watchdog with a Kasa strip and TCP and HTTPS probes. What a reload adds points at a closed port of its site. */
 async function start(context: TestContext, env: NodeJS.ProcessEnv = {}) {
@@ -36,10 +36,10 @@ test('only configured modules are loaded, and a reload loads new ones before the
   const { site, daemon, mail, ups, modules, loaded, reload } = await start(context)
   expect(loaded()).toEqual(new Set(KASA_AND_SOCKETS))
   expect(modules()).not.toContain('node:https')
-  expect(modules()).not.toMatch(/src\/(?:etcd|(?:core|engine|app)\/pair)\//)
+  expect(modules()).not.toMatch(/src\/(?:clients\/etcd|(?:core|engine|app)\/pair)\//)
 
   expect(await reload({ channels: [mail] })).toContain('is in force')
-  const withMail = [...KASA_AND_SOCKETS, 'notify/email/notifier', 'nodemailer']
+  const withMail = [...KASA_AND_SOCKETS, 'channels/email/notifier', 'nodemailer']
   expect(loaded()).toEqual(new Set(withMail))
 
   const secret = { file: site.passwordFile }

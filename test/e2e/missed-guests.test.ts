@@ -1,5 +1,5 @@
 import { expect, type TestContext, test } from 'vitest'
-import { PveServer, type ReceivedRequest, type ScriptedResponse } from '../../src/proxmox/testing/pve-server.ts'
+import { PveServer, type ReceivedRequest, type ScriptedResponse } from '../../src/clients/proxmox/testing/pve-server.ts'
 import { selfSigned } from '../sockets/certificate.ts'
 import { openAlertSite } from './site/alert-site.ts'
 

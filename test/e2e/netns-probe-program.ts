@@ -1,8 +1,8 @@
 // Run by a test inside a network namespace: reads { kind, targets, deadlineMs } and prints the answers of one round.
 import { readFileSync } from 'node:fs'
+import { icmp } from '../../src/drivers/probes/icmp.ts'
+import { tcp } from '../../src/drivers/probes/tcp.ts'
 import type { ProbeDriver } from '../../src/ports/probe.ts'
-import { icmp } from '../../src/probes/icmp.ts'
-import { tcp } from '../../src/probes/tcp.ts'
 
 const kinds: Record<string, ProbeDriver<never>> = { icmp, tcp } as never
 const asked = JSON.parse(readFileSync(0, 'utf8'))

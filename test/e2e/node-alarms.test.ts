@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { PveServer, type ReceivedRequest } from '../../src/proxmox/testing/pve-server.ts'
+import { PveServer, type ReceivedRequest } from '../../src/clients/proxmox/testing/pve-server.ts'
 import { selfSigned } from '../sockets/certificate.ts'
 import { openAlertSite } from './site/alert-site.ts'
 

@@ -1,4 +1,13 @@
 import { readFileSync } from 'node:fs'
+import { readGuestConfig } from '../../src/clients/proxmox/reading/guest-config.ts'
+import { readHa } from '../../src/clients/proxmox/reading/ha.ts'
+import { readNode } from '../../src/clients/proxmox/reading/node.ts'
+import { readQDevice } from '../../src/clients/proxmox/reading/qdevice.ts'
+import { readResources } from '../../src/clients/proxmox/reading/resources.ts'
+import { readClusterStatus } from '../../src/clients/proxmox/reading/status.ts'
+import { readStorage } from '../../src/clients/proxmox/reading/storage.ts'
+import { readVersion } from '../../src/clients/proxmox/reading/version.ts'
+import { readVotes } from '../../src/clients/proxmox/reading/votes.ts'
 import type {
   ClusterStatus,
   ClusterViews,
@@ -12,15 +21,6 @@ import type {
   Task,
 } from '../../src/core/cluster/types.ts'
 import type { At } from '../../src/core/time.ts'
-import { readGuestConfig } from '../../src/proxmox/reading/guest-config.ts'
-import { readHa } from '../../src/proxmox/reading/ha.ts'
-import { readNode } from '../../src/proxmox/reading/node.ts'
-import { readQDevice } from '../../src/proxmox/reading/qdevice.ts'
-import { readResources } from '../../src/proxmox/reading/resources.ts'
-import { readClusterStatus } from '../../src/proxmox/reading/status.ts'
-import { readStorage } from '../../src/proxmox/reading/storage.ts'
-import { readVersion } from '../../src/proxmox/reading/version.ts'
-import { readVotes } from '../../src/proxmox/reading/votes.ts'
 import { ago, HOUR, MINUTE, NOON, SECOND } from './clock.ts'
 
 const NODES = ['pve1', 'pve2', 'pve3']

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { clusters, guests, history } from '../../src/api/cluster.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
+import { watchCluster } from '../../src/clients/proxmox/watch.ts'
 import { LAB_API_TOKEN, type Lab, startLab } from '../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
 import { homeLabWithCluster } from '../../src/lab/world/index.ts'
 import type { ClusterWatch } from '../../src/ports/cluster.ts'
-import { watchCluster } from '../../src/proxmox/watch.ts'
 import { FakeDaemon } from './fake-daemon.ts'
 import { startTestServer, type TestServer, until } from './serving.ts'
 

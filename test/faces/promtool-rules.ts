@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { runChild } from '../../src/process/run-child.ts'
+import { runChild } from '../../src/io/process/run-child.ts'
 import { missingPeers, peer } from '../peers/find-peer.ts'
 
 /**

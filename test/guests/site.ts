@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { expect, onTestFinished } from 'vitest'
+import { watchCluster } from '../../src/clients/proxmox/watch.ts'
 import { judgeCluster } from '../../src/core/cluster/model.ts'
 import { siteHold } from '../../src/core/guests/recover.ts'
 import type { GuestRecoveryPolicy } from '../../src/core/state/features/guests.ts'
@@ -16,7 +17,6 @@ import { systemOf } from '../../src/lab/world/cluster/guest-system.ts'
 import type { GuestSpec } from '../../src/lab/world/cluster/spec.ts'
 import { homeLab, type ProxmoxVersion } from '../../src/lab/world/index.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { watchCluster } from '../../src/proxmox/watch.ts'
 import { Rig } from '../own-alerts/rig.ts'
 
 const NETWORK = await claimNetwork()

@@ -34,7 +34,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'time and memory for a reload (`SIGHUP`, `reload`)': {
-    constants: ['src/app/configuration/read-apart.ts MAX_READ_MS'],
+    constants: ['src/app/configuration/read-in-child.ts MAX_READ_MS'],
     tests: [
       'test/limits/files.test.ts > a reload that is still reading after 5 min is refused',
       'test/limits/files.test.ts > a reload reads with a heap of 1 GiB, and is refused if that process dies',
@@ -42,7 +42,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'configuration problems shown': {
-    constants: ['src/app/configuration/read-apart.ts MAX_PROBLEMS', 'src/config/problem.ts MAX_PROBLEMS_SHOWN'],
+    constants: ['src/app/configuration/read-in-child.ts MAX_PROBLEMS', 'src/config/problem.ts MAX_PROBLEMS_SHOWN'],
     tests: [
       'test/limits/files.test.ts > an event lists 8 of 60 problems and a check lists 50, and both count the rest',
     ],
@@ -52,9 +52,9 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/limits/files.test.ts > a pipe that stays empty is refused after 30 s'],
   },
   'outlets left off by an earlier run that a start turns on at once': {
-    constants: ['src/app/owed-breadcrumbs.ts MAX_AT_START'],
+    constants: ['src/app/breadcrumb-recovery.ts MAX_AT_START'],
     tests: [
-      'src/app/owed-breadcrumbs.test.ts > thousands of breadcrumbs are processed in batches after startup, configured outlets first and then by age',
+      'src/app/breadcrumb-recovery.test.ts > thousands of breadcrumbs are processed in batches after startup, configured outlets first and then by age',
       'src/app/daemon.test.ts > hundreds of breadcrumbs are all processed while monitoring continues',
     ],
   },
@@ -254,21 +254,23 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['src/http/page/plan.test.ts > a forecast is cancelled when it takes too long, or when the watchdog stops'],
   },
   'a file that is searched for images': {
-    constants: ['src/images/files/find.ts MAX_FILE_BYTES'],
-    tests: ['src/images/files/find.test.ts > a file that is broken or too large is named, and the others are read'],
+    constants: ['src/clients/images/files/find.ts MAX_FILE_BYTES'],
+    tests: [
+      'src/clients/images/files/find.test.ts > a file that is broken or too large is named, and the others are read',
+    ],
   },
   'different images in one check': {
-    constants: ['src/images/check.ts MAX_IMAGES'],
-    tests: ['src/images/check.test.ts > images beyond the limit are reported as unchecked'],
+    constants: ['src/clients/images/check.ts MAX_IMAGES'],
+    tests: ['src/clients/images/check.test.ts > images beyond the limit are reported as unchecked'],
   },
   'pages of tags of a repository': {
-    constants: ['src/images/registry.ts MAX_TAG_PAGES'],
-    tests: ['src/images/check.test.ts > an endless list of tags leaves the updates of an image unknown'],
+    constants: ['src/clients/images/registry.ts MAX_TAG_PAGES'],
+    tests: ['src/clients/images/check.test.ts > an endless list of tags leaves the updates of an image unknown'],
   },
   'wait for a registry that limits requests': {
-    constants: ['src/images/registry.ts MAX_RETRY_WAIT_MS'],
+    constants: ['src/clients/images/registry.ts MAX_RETRY_WAIT_MS'],
     tests: [
-      'src/images/check.test.ts > a short rate limit is waited out, and a long one suspends requests into the next check',
+      'src/clients/images/check.test.ts > a short rate limit is waited out, and a long one suspends requests into the next check',
     ],
   },
   'time for a check of images': {
@@ -285,27 +287,33 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   Telegram: {
-    constants: ['src/notify/telegram/layout.ts MAX_TEXT'],
+    constants: ['src/drivers/channels/telegram/layout.ts MAX_TEXT'],
     tests: ['test/limits/messages.test.ts > a full message is split for Telegram'],
   },
   Discord: {
-    constants: ['src/notify/discord/layout.ts MAX_EMBEDS', 'src/notify/discord/layout.ts MAX_TOTAL_EMBED_LENGTH'],
+    constants: [
+      'src/drivers/channels/discord/layout.ts MAX_EMBEDS',
+      'src/drivers/channels/discord/layout.ts MAX_TOTAL_EMBED_LENGTH',
+    ],
     tests: ['test/limits/messages.test.ts > a full message is split for Discord'],
   },
   Slack: {
-    constants: ['src/notify/slack/layout.ts MAX_ALERTS', 'src/notify/slack/layout.ts MAX_TOTAL_BLOCK_LENGTH'],
+    constants: [
+      'src/drivers/channels/slack/layout.ts MAX_ALERTS',
+      'src/drivers/channels/slack/layout.ts MAX_TOTAL_BLOCK_LENGTH',
+    ],
     tests: ['test/limits/messages.test.ts > a full message is split for Slack'],
   },
   ntfy: {
-    constants: ['src/notify/ntfy/notifier.ts LIMITS.maxText'],
+    constants: ['src/drivers/channels/ntfy/notifier.ts LIMITS.maxText'],
     tests: ['test/limits/messages.test.ts > a full message is split for ntfy'],
   },
   Pushover: {
-    constants: ['src/notify/pushover/notifier.ts LIMITS.maxText'],
+    constants: ['src/drivers/channels/pushover/notifier.ts LIMITS.maxText'],
     tests: ['test/limits/messages.test.ts > a full message is split for Pushover'],
   },
   Gotify: {
-    constants: ['src/notify/gotify/notifier.ts LIMITS.maxText'],
+    constants: ['src/drivers/channels/gotify/notifier.ts LIMITS.maxText'],
     tests: ['test/limits/messages.test.ts > a full message is split for Gotify'],
   },
   'e-mail': {
@@ -316,27 +324,27 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'webhook, Alertmanager': {
     tests: [
-      'src/notify/webhook/notifier.test.ts > a webhook message is shortened if the receiver rejects its size',
+      'src/drivers/channels/webhook/notifier.test.ts > a webhook message is shortened if the receiver rejects its size',
       'test/limits/messages.test.ts > alerts that are too large for an Alertmanager all arrive with short texts',
       'src/engine/alerting/delivery/channels.test.ts > a message whose formatting is rejected is retried as plain text and then becomes a dead letter',
     ],
   },
   'text in the environment of a command': {
-    constants: ['src/notify/command/notifier.ts TEXT_MAX_BYTES'],
+    constants: ['src/drivers/channels/command/notifier.ts TEXT_MAX_BYTES'],
     tests: [
       'test/limits/messages.test.ts > a command gets 32 KiB of text in its environment, and everything on standard input',
     ],
   },
   'reasons in an outgoing heartbeat': {
     constants: [
-      'src/heartbeats/healthchecks.ts DEFAULT_BODY_LIMIT',
-      'src/heartbeats/uptime-kuma.ts MAX_MESSAGE_BYTES',
-      'src/heartbeats/dead-mans-snitch.ts MAX_MESSAGE_BYTES',
+      'src/drivers/heartbeats/healthchecks.ts DEFAULT_BODY_LIMIT',
+      'src/drivers/heartbeats/uptime-kuma.ts MAX_MESSAGE_BYTES',
+      'src/drivers/heartbeats/dead-mans-snitch.ts MAX_MESSAGE_BYTES',
     ],
     tests: [
-      'src/heartbeats/healthchecks.test.ts > the ping body is cut at a character boundary to 10 kB or to the limit that the server announces',
-      'src/heartbeats/uptime-kuma.test.ts > the Uptime Kuma message is truncated to fit in a URL',
-      'src/heartbeats/dead-mans-snitch.test.ts > a snitch check-in carries a non-zero exit status when the watchdog is unhealthy',
+      'src/drivers/heartbeats/healthchecks.test.ts > the ping body is cut at a character boundary to 10 kB or to the limit that the server announces',
+      'src/drivers/heartbeats/uptime-kuma.test.ts > the Uptime Kuma message is truncated to fit in a URL',
+      'src/drivers/heartbeats/dead-mans-snitch.test.ts > a snitch check-in carries a non-zero exit status when the watchdog is unhealthy',
     ],
   },
   'age of events': {
@@ -368,8 +376,8 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'netconsole lines per host and second': {
-    constants: ['src/netconsole/host-lines.ts MAX_PER_SECOND'],
-    tests: ['src/netconsole/sink.test.ts > the line buffer drops lines above the rate limit'],
+    constants: ['src/clients/netconsole/host-lines.ts MAX_PER_SECOND'],
+    tests: ['src/clients/netconsole/sink.test.ts > the line buffer drops lines above the rate limit'],
   },
   'entries of a list in the configuration, such as hosts': {
     constants: ['src/config/schema/configuration.ts MAX_ENTRIES'],
@@ -389,10 +397,10 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'refused logins in a row at a BMC or a TPAP device': {
     constants: ['MAX_QUICK_LOGINS', 'FIRST_PAUSE_MS', 'MAX_PAUSE_MS'].map(
-      (name) => `src/power-devices/login-pause.ts ${name}`,
+      (name) => `src/drivers/power/login-pause.ts ${name}`,
     ),
     tests: [
-      'src/power-devices/login-pause.test.ts > refused logins are spaced out, until the credentials change or one is accepted',
+      'src/drivers/power/login-pause.test.ts > refused logins are spaced out, until the credentials change or one is accepted',
     ],
   },
   'outlets listed for a power device': {
@@ -404,7 +412,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['src/app/node-package/settings-file.test.ts > a boot gate takes 32 targets of a kind, and no more'],
   },
   'entities of Home Assistant, for `discover` and `init`': {
-    constants: ['src/power-devices/home-assistant/setup.ts MAX_STATES_BYTES'],
+    constants: ['src/drivers/power/home-assistant/setup.ts MAX_STATES_BYTES'],
     tests: ['test/power-devices/setup.test.ts > a list of entities of more than 32 MiB is refused'],
   },
   'expected heartbeats': {
@@ -412,13 +420,13 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
   },
   'hosts pinged without `fping`': {
-    constants: ['src/probes/echo/ping.ts MAX_PING_TARGETS'],
-    tests: ['src/probes/icmp.test.ts > ping is not used as a fallback for many targets'],
+    constants: ['src/drivers/probes/echo/ping.ts MAX_PING_TARGETS'],
+    tests: ['src/drivers/probes/icmp.test.ts > ping is not used as a fallback for many targets'],
   },
   'a response from Proxmox': {
-    constants: ['src/proxmox/api/endpoint.ts MAX_BYTES'],
+    constants: ['src/clients/proxmox/api/endpoint.ts MAX_BYTES'],
     tests: [
-      'src/proxmox/api/endpoint.test.ts > a response larger than 8 MiB fails with an error that names the limit',
+      'src/clients/proxmox/api/endpoint.test.ts > a response larger than 8 MiB fails with an error that names the limit',
       'src/core/cluster/conditions/upkeep-rules.test.ts > a response that was too large raises PveApiUnreadable',
     ],
   },
@@ -445,11 +453,11 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'a response from etcd': {
-    constants: ['src/etcd/gateway.ts MAX_RESPONSE_BYTES'],
+    constants: ['src/clients/etcd/gateway.ts MAX_RESPONSE_BYTES'],
     tests: ['test/peers/etcd.test.ts > %s is not mistaken for an empty etcd'],
   },
   '`apt-get update` on a host before its update': {
-    constants: ['src/ssh/updates/host-updater.ts MAX_REFRESH_MS'],
+    constants: ['src/clients/ssh/updates/host-updater.ts MAX_REFRESH_MS'],
     tests: [
       'test/peers/updates/upgrade.test.ts > a mirror that hangs ends the check and the upgrade at their deadlines',
     ],
@@ -459,9 +467,9 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/limits/update-history.test.ts > the last 20 rolling updates are kept'],
   },
   'lines read from a task log': {
-    constants: ['src/proxmox/polling/tasks-section.ts MAX_LINES'],
+    constants: ['src/clients/proxmox/polling/tasks-section.ts MAX_LINES'],
     tests: [
-      'src/proxmox/polling/tasks-section.test.ts > an endless log is read for 100,000 lines, and counts as incomplete',
+      'src/clients/proxmox/polling/tasks-section.test.ts > an endless log is read for 100,000 lines, and counts as incomplete',
     ],
   },
   'guest agents visited in one poll': {
@@ -477,18 +485,18 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'a response from a guest agent': {
-    constants: ['src/proxmox/guests/agent.ts MAX_ANSWER_BYTES'],
+    constants: ['src/clients/proxmox/guests/agent.ts MAX_ANSWER_BYTES'],
     tests: ['test/guests/cost.test.ts > a guest agent response larger than 64 KiB is dropped'],
   },
   'output of a power command': {
-    constants: ['src/power-devices/command/run.ts MAX_OUTPUT_BYTES'],
+    constants: ['src/drivers/power/command/run.ts MAX_OUTPUT_BYTES'],
     tests: [
-      'src/power-devices/command/device.test.ts > more than 64 KiB of output is malformed, even if it starts with a valid status',
+      'src/drivers/power/command/device.test.ts > more than 64 KiB of output is malformed, even if it starts with a valid status',
     ],
   },
   'output of a fence agent': {
-    constants: ['src/power-devices/fence/device.ts MAX_OUTPUT_BYTES'],
-    tests: ['src/power-devices/fence/device.test.ts > agent output beyond 256 KiB is ignored'],
+    constants: ['src/drivers/power/fence/device.ts MAX_OUTPUT_BYTES'],
+    tests: ['src/drivers/power/fence/device.test.ts > agent output beyond 256 KiB is ignored'],
   },
 }
 

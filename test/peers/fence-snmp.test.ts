@@ -7,7 +7,7 @@ import type { Cli } from '../../src/cli/cli.ts'
 import { initCommand } from '../../src/cli/commands/init.ts'
 import { processTerminal } from '../../src/cli/terminal.ts'
 import { formatProblems } from '../../src/config/problem.ts'
-import { type FenceSettings, fenceDriver } from '../../src/power-devices/fence/driver.ts'
+import { type FenceSettings, fenceDriver } from '../../src/drivers/power/fence/driver.ts'
 import { missingPeers, peerPath } from './find-peer.ts'
 import { COMMUNITY, READ_COMMUNITY, startPdu, USER } from './snmp-pdu.ts'
 

@@ -1,8 +1,8 @@
 import { createServer, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { expect, test } from 'vitest'
+import { nutDriver } from '../../src/drivers/power/nut/driver.ts'
 import { NutPduServer } from '../../src/lab/servers/switches/nut-pdu.ts'
-import { nutDriver } from '../../src/power-devices/nut/driver.ts'
 import { createSite } from '../power-devices/rig.ts'
 import { OUTLETS_USER, Upsd, upsdMissing } from './upsd.ts'
 

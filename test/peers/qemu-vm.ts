@@ -6,10 +6,10 @@ import { basename, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { onTestFinished } from 'vitest'
 import { PacedClock, SystemClock } from '../../src/app/system-clock.ts'
+import type { Endpoint } from '../../src/clients/proxmox/api/endpoint.ts'
+import type { ApiRequest } from '../../src/clients/proxmox/api/request.ts'
+import type { ClusterClient } from '../../src/clients/proxmox/asking/cluster-client.ts'
 import { failure } from '../../src/core/result.ts'
-import type { Endpoint } from '../../src/proxmox/api/endpoint.ts'
-import type { ApiRequest } from '../../src/proxmox/api/request.ts'
-import type { ClusterClient } from '../../src/proxmox/asking/ask-cluster.ts'
 import { rootOf } from './qemu.ts'
 
 type Fields = Record<string, unknown>

@@ -5,7 +5,7 @@ import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { createNodeShell } from '../../src/ssh/node-shell.ts'
+import { createNodeShell } from '../../src/clients/ssh/node-shell.ts'
 import { sshdCommand, sshdMissing } from './sshd.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'sshd-'))

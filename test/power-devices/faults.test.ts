@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
+import { setup } from '../../src/drivers/power/shelly/setup.ts'
 import { withUnlisted } from '../../src/engine/unlisted-outlets.ts'
 import { devicesOf } from '../../src/http/views/power.ts'
 import { HomeAssistantServer } from '../../src/lab/servers/switches/home-assistant.ts'
 import { ShellyGen1Server, ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
 import type { SwitchAnswer, SwitchRequest, SwitchServer } from '../../src/lab/servers/switches/switch-server.ts'
 import { TasmotaServer } from '../../src/lab/servers/switches/tasmota.ts'
-import { setup } from '../../src/power-devices/shelly/setup.ts'
 import { createSite, type Rig, rigWith } from './rig.ts'
 import { LOGIN } from './subjects.ts'
 

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
+import { wattsOf } from '../../src/drivers/power/home-assistant/api.ts'
+import { homeAssistantDriver } from '../../src/drivers/power/home-assistant/driver.ts'
 import { HomeAssistantServer } from '../../src/lab/servers/switches/home-assistant.ts'
 import { NutPduServer } from '../../src/lab/servers/switches/nut-pdu.ts'
 import type { SwitchServer } from '../../src/lab/servers/switches/switch-server.ts'
 import type { Outlet } from '../../src/lab/world/index.ts'
-import { wattsOf } from '../../src/power-devices/home-assistant/api.ts'
-import { homeAssistantDriver } from '../../src/power-devices/home-assistant/driver.ts'
 import { ADDRESS, rigWith } from './rig.ts'
 
 test('a hub that runs on the host that it switches is refused', async (context) => {

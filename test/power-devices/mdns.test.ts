@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { discoverNetwork } from '../../src/cli/discover-network.ts'
-import { readAnnouncements } from '../../src/power-devices/mdns.ts'
+import { readAnnouncements } from '../../src/drivers/power/mdns.ts'
 
 const HTTP = '_http._tcp.local'
 const ANNOUNCED = [

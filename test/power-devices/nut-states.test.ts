@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
+import { nutDriver } from '../../src/drivers/power/nut/driver.ts'
 import { NutPduServer } from '../../src/lab/servers/switches/nut-pdu.ts'
-import { nutDriver } from '../../src/power-devices/nut/driver.ts'
 import { ADDRESS, createSite } from './rig.ts'
 import { LOGIN, SECRET } from './subjects.ts'
 

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { digestAuthorization } from '../../src/drivers/power/shelly/client.ts'
 import { ShellyGen1Server, ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
 import {
   HttpSwitchServer,
@@ -7,7 +8,6 @@ import {
   type SwitchServer,
 } from '../../src/lab/servers/switches/switch-server.ts'
 import { TasmotaServer } from '../../src/lab/servers/switches/tasmota.ts'
-import { digestAuthorization } from '../../src/power-devices/shelly/client.ts'
 import { createSite, rigWith } from './rig.ts'
 import { LOGIN } from './subjects.ts'
 

@@ -1,10 +1,10 @@
 import { once } from 'node:events'
 import { expect, type TestContext, test } from 'vitest'
+import { wakeByPacket } from '../../src/clients/wake-on-lan/magic-packet.ts'
 import { snapshotOf } from '../../src/core/state/apply.ts'
 import { initialState } from '../../src/core/state/initial.ts'
 import { openNetworkCard } from '../../src/lab/servers/switches/network-card.ts'
 import { ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
-import { wakeByPacket } from '../../src/wake-on-lan/magic-packet.ts'
 import { ADDRESS, createSite, type Rig, rigWith } from './rig.ts'
 
 const MAC = 'bc:24:11:00:00:01'

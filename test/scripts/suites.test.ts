@@ -12,7 +12,7 @@ test('every test file is in the quick or the system suite, and only the driver c
 })
 
 test('a file needs test peers if it, or test code that it imports, looks for one', () => {
-  expect(needsPeers('src/probes/icmp.test.ts')).toBe(true)
+  expect(needsPeers('src/drivers/probes/icmp.test.ts')).toBe(true)
   expect(needsPeers('test/faces/rules.test.ts')).toBe(true)
   expect(needsPeers('test/e2e/hung-host.test.ts')).toBe(false)
 })

@@ -48,7 +48,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   {
     name: 'a host that is off on request raises an alert',
     edits: edit(
-      'power/in-hands.ts',
+      'power/managed-elsewhere.ts',
       'return (takenBy !== undefined && isTakenOver(host, takenBy)) ||',
       'return false &&',
     ),

@@ -5,7 +5,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'the view of a node without quorum is trusted',
     edits: edit(
-      'cluster/peers-word.ts',
+      'cluster/peer-reports.ts',
       'const heard = quorate.length > 0 ? quorate',
       'const heard = quorate.length === 0 ? quorate',
     ),
@@ -27,7 +27,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     name: 'the first view is enough, whatever the others say',
     edits: [
       ...edit('cluster/feeds.ts', 'viewsDisagree: doubt,', 'viewsDisagree: undefined,'),
-      ...edit('cluster/peers-word.ts', 'seenBy: heard.filter(', 'seenBy: heard.slice(0, 1).filter('),
+      ...edit('cluster/peer-reports.ts', 'seenBy: heard.filter(', 'seenBy: heard.slice(0, 1).filter('),
     ],
     first: 'cluster: a stale view from',
   },
@@ -61,7 +61,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'nodes that do not see each other are trusted about a third node',
-    edits: edit('cluster/peers-word.ts', 'heard.every(', 'heard.some('),
+    edits: edit('cluster/peer-reports.ts', 'heard.every(', 'heard.some('),
     first: 'cluster: nothing is cut if',
   },
 ]

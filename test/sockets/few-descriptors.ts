@@ -1,6 +1,6 @@
 // A test runs this with a low limit of open files. It probes more targets than it has descriptors, and prints the
 // results.
-import { tcp } from '../../src/probes/tcp.ts'
+import { tcp } from '../../src/drivers/probes/tcp.ts'
 
 const probe = await tcp.create()
 const settings = tcp.schema.parse({ port: Number(process.argv[2]), timeout: '500ms' })

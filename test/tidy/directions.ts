@@ -4,40 +4,24 @@ import { posix } from 'node:path'
  * The folders of `src` that are not adapters. Every other folder is one, so the rules apply to new integrations
  * automatically.
  */
-const INNER = new Set([
-  'core',
-  'ports',
-  'engine',
-  'config',
-  'api',
-  'app',
-  'cli',
-  'web',
-  'lab',
-  'tls',
-  'process',
-  'http-client',
-  'main.ts',
-])
+const INNER = new Set(['core', 'ports', 'engine', 'config', 'api', 'app', 'cli', 'web', 'lab', 'io', 'main.ts'])
 /** Each subfolder of these folders is a separate adapter. */
-const FAMILIES = new Set(['power-devices', 'notify'])
+const FAMILIES = new Set(['clients', 'drivers', 'drivers/power', 'drivers/channels'])
 /** The modules that adapters may share, besides core and ports. */
 const LEAVES = [
   'config/saved-text.ts',
   'config/secret.ts',
   'config/values.ts',
-  'tls/',
-  'process/',
-  'http-client/',
+  'io/',
   'api/',
-  'nut/connection.ts',
-  'nut/protocol.ts',
+  'clients/nut/connection.ts',
+  'clients/nut/protocol.ts',
 ]
 
 /** Importing one of these gives write access to Proxmox or SSH: their types, the runner's constructor, or a client. */
-const WRITE_ACCESS = /^(?:ports\/write-access\.ts|engine\/actions\/|(?:proxmox|ssh)\/(?!settings\.ts))/
+const WRITE_ACCESS = /^(?:ports\/write-access\.ts|engine\/actions\/|clients\/(?:proxmox|ssh)\/(?!settings\.ts))/
 /** The runner, the clients themselves, their stand-ins, and the one file that connects them in the daemon. */
-const WRITERS = /^(?:engine\/actions\/|proxmox\/|ssh\/|lab\/|app\/proxmox\/clients\.ts$)|\/testing\//
+const WRITERS = /^(?:engine\/actions\/|clients\/(?:proxmox|ssh)\/|lab\/|app\/proxmox\/clients\.ts$)|\/testing\//
 /** These files serve commands that a person runs outside the daemon. */
 const OFFLINE = /^app\/(?:node-package\/|proxmox\/(?:audit-offline|check|check-endpoint)\.ts$)/
 
@@ -83,12 +67,10 @@ export function forbidden(path: string, specifier: string): string | undefined {
       return to === 'core' ? undefined : 'api imports core only'
     case 'config':
       return isAdapter(to) || ['app', 'engine', 'lab'].includes(to) ? 'config knows no adapter' : undefined
-    case 'tls':
-    case 'process':
-    case 'http-client':
-      return ['core', 'config', 'tls', 'process', 'http-client'].includes(to) ? undefined : 'a leaf imports core only'
+    case 'io':
+      return ['core', 'config'].includes(to) ? undefined : 'a leaf imports core only'
     case 'lab':
-      return /^(?:power-devices|proxmox|nut|notify|heartbeats)\b/.test(to)
+      return /^(?:drivers\/(?:power|channels|heartbeats)|clients\/(?:proxmox|nut))\b/.test(to)
         ? 'an emulator that shares code with its client shares its bugs'
         : undefined
     case 'app':
@@ -119,11 +101,13 @@ function forbiddenForAdapter(from: string, to: string, target: string): string |
 }
 
 /**
- * Returns the part of the program that a path in `src/` belongs to, such as `core`, `store` or `power-devices/kasa`.
+ * Returns the part of the program that a path in `src/` belongs to, such as `core`, `store` or `drivers/power/kasa`.
  */
 function part(path: string): string {
-  const [first = '', second = '', ...rest] = path.split('/')
-  return FAMILIES.has(first) && rest.length > 0 ? `${first}/${second}` : first
+  const names = path.split('/')
+  let depth = 1
+  while (FAMILIES.has(names.slice(0, depth).join('/')) && depth < names.length - 1) depth += 1
+  return names.slice(0, depth).join('/')
 }
 
 function isAdapter(name: string): boolean {

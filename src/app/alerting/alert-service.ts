@@ -47,7 +47,7 @@ export async function loadSenders(configuration: AlertingConfiguration, pace: nu
   const [channels, heartbeats, peer] = await Promise.all([
     createChannels(configuration.channels, pace),
     Promise.all(configuration.heartbeats.map(createHeartbeat)),
-    relay && import('../../relay/relay-peer.ts').then(({ relayPeer }) => relayPeer(relay)),
+    relay && import('../../clients/relay/relay-peer.ts').then(({ relayPeer }) => relayPeer(relay)),
   ])
   return { channels, heartbeats, peer }
 }

@@ -1,6 +1,6 @@
 import { type Revealable, SecretMissing } from '../../config/secret.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
-import { refused } from '../../notify/outcome.ts'
+import { refused } from '../../drivers/channels/outcome.ts'
 import type { ChannelDriver, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { REGISTRIES } from '../registry.ts'
 

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { loadConfiguration } from './load.ts'
-import { encodeReply } from './read-apart.ts'
+import { encodeReply } from './read-in-child.ts'
 
 // This child process reads the configuration once, sends it to the daemon and exits.
 

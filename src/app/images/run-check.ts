@@ -1,12 +1,12 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
+import type { CheckRequest } from '../../clients/images/check.ts'
+import { clone } from '../../clients/images/clone.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import { type Revealable, SecretMissing } from '../../config/secret.ts'
 import type { ImageReport, Remark } from '../../core/images/types.ts'
-import type { CheckRequest } from '../../images/check.ts'
-import { clone } from '../../images/clone.ts'
-import { runInSubprocess } from '../../process/ask-apart.ts'
+import { runInSubprocess } from '../../io/process/run-in-child.ts'
 
 export type ImageSettings = Omit<NonNullable<Configuration['images']>, 'everyMs'>
 

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'
 import { z } from 'zod'
 import { parseJson } from '../../core/json.ts'
-import { exchange } from '../../http-client/exchange.ts'
+import { exchange } from '../../io/http-client/exchange.ts'
 import type { Lab } from '../../lab/servers/index.ts'
 import type { SimulatedNodes } from '../../lab/servers/simulated-nodes.ts'
 import type { Action } from '../../lab/world/index.ts'

@@ -1,7 +1,12 @@
+import { buildNodeDeb, PACKAGE, packageSums } from '../../clients/ssh/node-package/deb.ts'
+import {
+  type InstalledPackage,
+  type PartStatus,
+  RemotePackage,
+  SETTINGS_FILE,
+} from '../../clients/ssh/node-package/remote.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { Failure, Result } from '../../core/result.ts'
-import { buildNodeDeb, PACKAGE, packageSums } from '../../ssh/node-package/deb.ts'
-import { type InstalledPackage, type PartStatus, RemotePackage, SETTINGS_FILE } from '../../ssh/node-package/remote.ts'
 import { VERSION } from '../../version.ts'
 import { configuredClusters } from '../proxmox/configured.ts'
 import { settingsFile } from './settings-file.ts'

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
+import { pveNode } from '../../clients/proxmox/testing/pve-node.ts'
+import { PveServer } from '../../clients/proxmox/testing/pve-server.ts'
 import { InMemorySecret, Secret } from '../../config/secret.ts'
-import { pveNode } from '../../proxmox/testing/pve-node.ts'
-import { PveServer } from '../../proxmox/testing/pve-server.ts'
 import { loadConfiguration } from '../configuration/load.ts'
+import { hostsIn } from './alert-dependencies.ts'
 import { auditOffline } from './audit-offline.ts'
-import { hostsIn } from './own-path.ts'
 
 const key = selfSigned('pve')
 const open: PveServer[] = []

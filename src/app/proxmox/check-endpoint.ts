@@ -1,12 +1,12 @@
 import { connect } from 'node:tls'
+import type { CallFailure, Endpoint } from '../../clients/proxmox/api/endpoint.ts'
+import { readPermissions } from '../../clients/proxmox/reading/permissions.ts'
+import { readClusterStatus } from '../../clients/proxmox/reading/status.ts'
+import { readVersion } from '../../clients/proxmox/reading/version.ts'
+import type { ProxmoxEndpoint } from '../../clients/proxmox/settings.ts'
 import type { Permissions } from '../../core/audit/access/missing.ts'
 import type { ClusterStatus } from '../../core/cluster/types.ts'
-import type { CallFailure, Endpoint } from '../../proxmox/api/endpoint.ts'
-import { readPermissions } from '../../proxmox/reading/permissions.ts'
-import { readClusterStatus } from '../../proxmox/reading/status.ts'
-import { readVersion } from '../../proxmox/reading/version.ts'
-import type { ProxmoxEndpoint } from '../../proxmox/settings.ts'
-import type { Pinning } from '../../tls/pinning.ts'
+import type { Pinning } from '../../io/tls/pinning.ts'
 
 export type EndpointCheck = {
   /** The URL of the endpoint, such as `https://10.0.0.1:8006`. */

@@ -1,10 +1,10 @@
+import { Endpoint } from '../../clients/proxmox/api/endpoint.ts'
+import { Semaphore } from '../../clients/proxmox/api/semaphore.ts'
+import { findForeignEndpoints } from '../../clients/proxmox/same-cluster.ts'
 import { majorOf, PROXMOX_FEATURES, type ProxmoxFeature } from '../../core/audit/access/features.ts'
 import { type MissingPrivilege, missingFor, type Permissions } from '../../core/audit/access/missing.ts'
 import type { ClusterStatus } from '../../core/cluster/types.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { Endpoint } from '../../proxmox/api/endpoint.ts'
-import { Semaphore } from '../../proxmox/api/slots.ts'
-import { findForeignEndpoints } from '../../proxmox/same-cluster.ts'
 import { checkEndpoint, type EndpointCheck } from './check-endpoint.ts'
 import type { ConfiguredCluster } from './configured.ts'
 

@@ -1,13 +1,13 @@
+import { watchCluster } from '../../clients/proxmox/watch.ts'
+import { byNodeName, createNodeShell } from '../../clients/ssh/node-shell.ts'
+import type { createHostUpdater } from '../../clients/ssh/updates/host-updater.ts'
+import { wakeByPacket } from '../../clients/wake-on-lan/magic-packet.ts'
 import { ActionRunner, type ActionRunnerParts } from '../../engine/actions/runner.ts'
 import type { Actions } from '../../ports/actions.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { HostUpdater } from '../../ports/host-updater.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { NodeAccess, WritableCluster, WritableShell, WritableUpdater } from '../../ports/write-access.ts'
-import { watchCluster } from '../../proxmox/watch.ts'
-import { byNodeName, createNodeShell } from '../../ssh/node-shell.ts'
-import type { createHostUpdater } from '../../ssh/updates/host-updater.ts'
-import { wakeByPacket } from '../../wake-on-lan/magic-packet.ts'
 import type { ConfiguredCluster } from './configured.ts'
 
 export type ClientsParts = Pick<ActionRunnerParts, 'clock' | 'state' | 'gate' | 'hostOf'> & {
@@ -45,7 +45,7 @@ export class Clients {
   }
 
   async loadUpdaters(): Promise<void> {
-    this.#createUpdater = (await import('../../ssh/updates/host-updater.ts')).createHostUpdater
+    this.#createUpdater = (await import('../../clients/ssh/updates/host-updater.ts')).createHostUpdater
   }
 
   /** Keeps the watches whose settings are unchanged, and returns the others for the caller to close. */

@@ -1,9 +1,9 @@
 import { join } from 'node:path'
+import type { ProxmoxSettings } from '../../clients/proxmox/settings.ts'
+import type { SshSettings } from '../../clients/ssh/settings.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { ProxmoxConfiguration } from '../../config/proxmox.ts'
 import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
-import type { ProxmoxSettings } from '../../proxmox/settings.ts'
-import type { SshSettings } from '../../ssh/settings.ts'
 
 /** The configuration of one Proxmox cluster. */
 export type ConfiguredCluster = {

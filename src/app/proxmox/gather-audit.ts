@@ -12,10 +12,10 @@ import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
+import { gatherAlertDependencies } from './alert-dependencies.ts'
 import { trustOf } from './check-endpoint.ts'
 import { type ConfiguredCluster, configuredClusters } from './configured.ts'
 import type { HostMatching } from './host-matching.ts'
-import { gatherAlertDependencies } from './own-path.ts'
 
 export type GatherParts = {
   readonly configuration: Configuration

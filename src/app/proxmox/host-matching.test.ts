@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest'
+import { byNodeName } from '../../clients/ssh/node-shell.ts'
 import { sharedNodeFindings } from '../../config/schema/hosts.ts'
 import { lab } from '../../core/cluster/testing/lab.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { WritableShell } from '../../ports/write-access.ts'
-import { byNodeName } from '../../ssh/node-shell.ts'
 import { HostMatching } from './host-matching.ts'
 
 const attic = { name: 'attic', address: 'attic.example', cluster: 'home', levels: [] }

@@ -1,10 +1,10 @@
 import { isIP } from 'node:net'
+import { type Lookup, systemLookup } from '../../clients/netconsole/senders.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import { type ClusterHost, hostsByNode } from '../../core/cluster/matching.ts'
 import type { ClusterViews } from '../../core/cluster/types.ts'
 import { NO_NODE } from '../../core/state/policy.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
-import { type Lookup, systemLookup } from '../../netconsole/senders.ts'
 import type { Clock } from '../../ports/clock.ts'
 
 const RESOLVE_EVERY_MS = 60_000

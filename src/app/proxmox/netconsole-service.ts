@@ -1,5 +1,5 @@
+import { type NetconsoleSink, openNetconsole } from '../../clients/netconsole/sink.ts'
 import type { Configuration } from '../../config/configuration.ts'
-import { type NetconsoleSink, openNetconsole } from '../../netconsole/sink.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { JournalTails } from '../../ports/journal-tails.ts'
 

@@ -4,7 +4,7 @@ import { matchedLabels, matches, parseMatcher } from '../../core/alerts/routing/
 import { UpdateLoop, type UpdateLoopParts } from '../../engine/updates/update-loop.ts'
 import { localTimeZone, minuteOfWeek } from '../alerting/local-time.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
-import { forecastInChildProcess } from './forecast-apart.ts'
+import { forecastInChildProcess } from './forecast-in-child.ts'
 
 export type UpdateServiceParts = Pick<
   UpdateLoopParts,

@@ -59,7 +59,7 @@ export class UpsService {
     await this.#stop()
     if (ups === undefined) return
     // The NUT client is loaded only if a UPS is configured, to save memory.
-    const { watchNut } = await import('../../nut/watch.ts')
+    const { watchNut } = await import('../../clients/nut/watch.ts')
     const { clock, feed } = this.#parts
     const { pollMs } = ups
     const units = ups.units.map(({ server, ...unit }) => ({ ...unit, host: server }))

@@ -40,8 +40,8 @@ async function check(cli: Cli, file: string, options: Options): Promise<Exit> {
   const read = await readSource(file)
   if (!read.ok) return fail(cli, { exit: 'configuration', sentence: read.sentence })
   const { source } = read
-  const { checkAlertmanager, locateFindings: placed } = await import('../../alertmanager/check.ts')
-  const { receiverText } = await import('../../alertmanager/receiver-text.ts')
+  const { checkAlertmanager, locateFindings: placed } = await import('../../clients/alertmanager/check.ts')
+  const { receiverText } = await import('../../clients/alertmanager/receiver-text.ts')
   const report = checkAlertmanager(source, { deadMan: options.deadMan, relays })
   const probed = options.probe === true ? await probe(report.model.webhooks) : []
   const findings = placed([...report.findings, ...probed], source)
@@ -58,8 +58,8 @@ async function check(cli: Cli, file: string, options: Options): Promise<Exit> {
   return findings.some(({ severity }) => severity === 'error') ? 'no' : 'ok'
 }
 
-async function probe(webhooks: Parameters<typeof import('../../alertmanager/probe.ts').probeWebhooks>[0]) {
-  const { probeWebhooks } = await import('../../alertmanager/probe.ts')
+async function probe(webhooks: Parameters<typeof import('../../clients/alertmanager/probe.ts').probeWebhooks>[0]) {
+  const { probeWebhooks } = await import('../../clients/alertmanager/probe.ts')
   const { interruptSignal: interruption } = await import('../interruption.ts')
   return probeWebhooks(webhooks, interruption())
 }

@@ -44,7 +44,7 @@ async function check(cli: Cli, paths: readonly string[], options: Options): Prom
   const configured = await configuredSettings(cli)
   if (!configured.ok) return fail(cli, configured)
   const { runCheck } = await import('../../app/images/run-check.ts')
-  const { dockerLogins } = await import('../../images/docker-logins.ts')
+  const { dockerLogins } = await import('../../clients/images/docker-logins.ts')
   const { interruptSignal: interruption } = await import('../interruption.ts')
   const { settings = { paths: ['.'], repositories: [], registries: [], ignore: [] } } = configured
   const sources = paths.length === 0 ? settings : { ...settings, paths, repositories: [] }

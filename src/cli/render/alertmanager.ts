@@ -1,6 +1,6 @@
-import type { AlertDestination, PlacedFinding } from '../../alertmanager/check.ts'
 import { withBothNames } from '../../api/former-names.ts'
 import { durationText } from '../../api/words/format.ts'
+import type { AlertDestination, PlacedFinding } from '../../clients/alertmanager/check.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, sanitizeLine } from '../text/paint.ts'

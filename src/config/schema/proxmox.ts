@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { pinning } from '../../tls/pinning.ts'
+import { pinning } from '../../io/tls/pinning.ts'
 import { duration, entryName, networkAddress, port, secret } from '../values.ts'
 import { section } from './section.ts'
 

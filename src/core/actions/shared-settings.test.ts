@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { row } from '../node-watchdog/testing/sights.ts'
+import { row } from '../node-watchdog/testing/observations.ts'
 import type { State } from '../state/types.ts'
 import { decideRelease, ownersOf, type SharedSetting } from './shared-settings.ts'
 

@@ -1,7 +1,7 @@
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import type { Lrm } from '../cluster/types.ts'
 import type { Diagnosis } from '../guests/diagnosis.ts'
-import type { NodeWatchdogFacts } from '../node-watchdog/inside.ts'
+import type { NodeWatchdogFacts } from '../node-watchdog/inspection.ts'
 import type { DisarmRow } from '../state/features/disarm.ts'
 import type { ProxmoxFeature } from './access/features.ts'
 import type { Permissions } from './access/missing.ts'

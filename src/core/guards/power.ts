@@ -1,6 +1,6 @@
 import { count, durationText } from '../phrase.ts'
 import { conflictOfLevel, reachableLevels } from '../power/level.ts'
-import type { OutletConflict } from '../power/outlet-doubts.ts'
+import type { OutletConflict } from '../power/outlet-conflicts.ts'
 import { turnedOffBy } from '../power/outlet-faults.ts'
 import { outletOf } from '../power/outlets.ts'
 import { requestsOn } from '../power/requests.ts'

@@ -1,6 +1,6 @@
 import { durationText, list } from '../phrase.ts'
-import { isManagedElsewhere } from '../power/in-hands.ts'
 import { knownOffIn } from '../power/known-off.ts'
+import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
 import { anyOnBattery, unknownUnits } from '../queries/supply.ts'
 import { memoized } from '../state/derived.ts'
 import { roundOf } from '../state/initial.ts'

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { readHistory } from '../../proxmox/reading/history.ts'
+import { readHistory } from '../../clients/proxmox/reading/history.ts'
 import { downsample, resolutionS, sampleAt, seriesOf, summaryOf, within } from './lines.ts'
 import { type Point, seriesDefinitionsFor } from './metrics.ts'
 import { timeframeFor } from './timeframe.ts'

@@ -5,7 +5,7 @@ import { later } from '../time.ts'
 import { nextStep, rearmIfExpired } from './next-step.ts'
 import { checkDisarm } from './refuse.ts'
 import { adoptDisarmRow } from './restart.ts'
-import { inside, masked, NOW, observation, row } from './testing/sights.ts'
+import { inside, masked, NOW, observation, row } from './testing/observations.ts'
 import type { DisarmObservation, DisarmStep } from './types.ts'
 
 const looked = (facts = inside(), agoMs = 1_000) => ({

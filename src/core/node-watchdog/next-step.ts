@@ -2,7 +2,7 @@ import { decideRelease } from '../actions/shared-settings.ts'
 import { list } from '../phrase.ts'
 import type { DisarmRow } from '../state/features/disarm.ts'
 import { elapsedMs, reached } from '../time.ts'
-import { isMasked, MAX_INSPECTION_AGE_MS, muxActionStep, muxRuns, stepPermanentDisarm } from './for-good.ts'
+import { isMasked, MAX_INSPECTION_AGE_MS, muxActionStep, muxRuns, stepPermanentDisarm } from './permanent-disarm.ts'
 import { checkDisarm, isDisarmedByPerson, needsHaDisarm } from './refuse.ts'
 import type { DisarmObservation, DisarmStep } from './types.ts'
 

@@ -2,8 +2,8 @@ import type { Hold } from '../codes.ts'
 import { durationText, list } from '../phrase.ts'
 import type { DisarmRow } from '../state/features/disarm.ts'
 import { LRM_IDLE_MS } from './holding.ts'
-import type { NodeWatchdogFacts } from './inside.ts'
-import { isMux } from './inside.ts'
+import type { NodeWatchdogFacts } from './inspection.ts'
+import { isMux } from './inspection.ts'
 import type { DisarmObservation, DisarmRefusal } from './types.ts'
 
 type DisarmTarget = Pick<DisarmRow, 'cluster' | 'node' | 'forGood' | 'acceptsQuorumLoss'>

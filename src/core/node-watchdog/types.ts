@@ -1,7 +1,7 @@
 import type { SettingOwner } from '../actions/shared-settings.ts'
 import type { Failure, Result } from '../result.ts'
 import type { At } from '../time.ts'
-import type { NodeWatchdogFacts } from './inside.ts'
+import type { NodeWatchdogFacts } from './inspection.ts'
 
 /** The latest observations, from which the next step is decided. */
 export type DisarmObservation = {

@@ -10,7 +10,7 @@ import { OPERATION_NAMES, outletKey, outletList, type PowerOperation } from '../
 import { recordOf } from '../state/initial.ts'
 import { later, reached } from '../time.ts'
 import { issueCommand, putOperation, slowestCommandMsOf } from './command.ts'
-import { ensureFreshFinalProbe } from './last-look.ts'
+import { ensureFreshFinalProbe } from './final-probe.ts'
 
 /** The number of attempts to reach a device before falling back to the next level. */
 const IDENTIFY_TRIES = 3

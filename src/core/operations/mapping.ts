@@ -5,7 +5,7 @@ import { outletKey, type PowerOperation } from '../state/features/power.ts'
 import { operationsIn } from '../state/rows.ts'
 import { later, reached } from '../time.ts'
 import { putOperation } from './command.ts'
-import { applyProbeResults } from './last-look.ts'
+import { applyProbeResults } from './final-probe.ts'
 
 /** A host that replies to a probe sent this long after its verified OFF is powered by another outlet. */
 const STILL_ALIVE_AFTER_MS = 10_000

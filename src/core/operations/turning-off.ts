@@ -5,7 +5,7 @@ import { type Leg, OPERATION_NAMES, outletKey, type PowerOperation } from '../st
 import { later, reached } from '../time.ts'
 import { blockingGuards } from './checking.ts'
 import { issueCommand, putLeg, putOperation, slowestCommandMsOf, timerSeconds } from './command.ts'
-import { ensureFreshFinalProbe, issueOff, keepProbingDuringOff } from './last-look.ts'
+import { ensureFreshFinalProbe, issueOff, keepProbingDuringOff } from './final-probe.ts'
 
 const OFF_TRIES = 3
 /** The interval between reads of an outlet whose OFF may still take effect. */

@@ -1,6 +1,6 @@
 import { durationText, list } from '../phrase.ts'
 import { hostOf } from '../power/arbiter.ts'
-import { outletConflicts } from '../power/outlet-doubts.ts'
+import { outletConflicts } from '../power/outlet-conflicts.ts'
 import { endRequest, makeRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { recordOf } from '../state/initial.ts'

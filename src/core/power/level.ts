@@ -2,7 +2,7 @@ import type { Purpose } from '../state/features/power.ts'
 import { AUTOMATIC_PURPOSES } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
-import { type OutletConflict, outletConflict } from './outlet-doubts.ts'
+import { type OutletConflict, outletConflict } from './outlet-conflicts.ts'
 
 /** Returns the levels, starting at `from`, whose devices all responded to their last poll. */
 export function reachableLevels(state: State, host: HostPolicy, from: number): number[] {

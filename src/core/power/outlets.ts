@@ -10,7 +10,7 @@ import { operationsIn } from '../state/rows.ts'
 import { sinceMs } from '../state/since.ts'
 import type { DeviceNow, Input, OutletRecord, Pin, State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
-import { hostsNamedBy, reportOutletConflicts } from './outlet-doubts.ts'
+import { hostsNamedBy, reportOutletConflicts } from './outlet-conflicts.ts'
 import { observeFaults, tripOf, turnedOffBy } from './outlet-faults.ts'
 import { endRequest } from './requests.ts'
 

@@ -7,7 +7,7 @@ import type { UpdateSite } from '../state/features/update-observation.ts'
 import type { UpdatesPolicy } from '../state/features/updates.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
-import type { HostContext, InspectedHostContext } from './scene.ts'
+import type { HostContext, InspectedHostContext } from './host-context.ts'
 import { runningOn, survivorOf } from './site.ts'
 
 function waitIf(holds: boolean, code: string, sentence: string): Hold[] {

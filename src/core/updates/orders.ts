@@ -9,7 +9,7 @@ import type { HostUpdate, RunOptions, UpdateOrder, UpdateRun, UpdatesPolicy } fr
 import { roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
-import { hostsWatchdog } from './scene.ts'
+import { hostsWatchdog } from './host-context.ts'
 import { endRun } from './steps/finish.ts'
 
 type OrderResponse = { readonly ok: boolean; readonly code: string; readonly sentence: string }

@@ -3,7 +3,7 @@ import { asClause, list } from '../phrase.ts'
 import type { MigrationConstraints, UpdateGuest, UpdateNode, UpdateSite } from '../state/features/update-observation.ts'
 import type { GuestHandling, Placement, UpdatesPolicy } from '../state/features/updates.ts'
 import { groupByShutdownOrder } from '../ups/guests/progress.ts'
-import type { HostContext } from './scene.ts'
+import type { HostContext } from './host-context.ts'
 import { guestsOn, runningOn } from './site.ts'
 import { volumeRefusal } from './volumes.ts'
 

@@ -3,7 +3,7 @@ import type { PowerOutage } from '../state/features/ups.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
 import { flagsOf } from './ha/ceph-flags.ts'
-import { mustRearmHa } from './ha/quieting.ts'
+import { mustRearmHa } from './ha/release.ts'
 import { endLeases } from './hosts/leases.ts'
 import type { OutageEditor } from './outage-edit.ts'
 

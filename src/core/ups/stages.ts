@@ -7,7 +7,7 @@ import { batteryOf, isUnderForcedShutdown, urgencyOf } from './battery/runtime.t
 import { guestKey } from './guests/progress.ts'
 import { shedGuests, stopGroups } from './guests/stop.ts'
 import { releaseOldFlags } from './ha/ceph-flags.ts'
-import { releaseHaWatchdogs } from './ha/quieting.ts'
+import { releaseHaWatchdogs } from './ha/release.ts'
 import { isBatteryInDoubt, shutdownValidityOf, staleBatteryAt } from './hosts/after-blackout.ts'
 import { shutHostDown } from './hosts/shut-down.ts'
 import type { OutageEditor } from './outage-edit.ts'

@@ -7,7 +7,7 @@ import type { HostProgress, PowerOutage, UnitRow } from '../state/features/ups.t
 import type { Input, State } from '../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
 import { elapsedMs, later } from '../time.ts'
-import { handleActionResult } from './answers.ts'
+import { handleActionResult } from './action-results.ts'
 import { hostLoadPercent, meterUnits } from './battery/load.ts'
 import { drainingUnits } from './battery/runtime.ts'
 import { watchUnits } from './battery/units.ts'

@@ -1,6 +1,6 @@
 import { judgeCluster } from '../../core/cluster/model.ts'
 import { nextStep, rearmIfExpired, withGoalArmed } from '../../core/node-watchdog/next-step.ts'
-import { observeForDisarm } from '../../core/node-watchdog/sight.ts'
+import { observeForDisarm } from '../../core/node-watchdog/observation.ts'
 import type { DisarmObservation, DisarmStep, NodeInspection } from '../../core/node-watchdog/types.ts'
 import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { DisarmRow } from '../../core/state/features/disarm.ts'

@@ -9,7 +9,7 @@ import { nextObservationRequest, stepUpdates } from '../../core/updates/step.ts'
 import { isRunDue, opensInMs } from '../../core/updates/windows.ts'
 import type { LeaderGate } from '../../ports/pair.ts'
 import type { OrderAnswer, PlanAnswer, UpdatesControl, UpdatesPart } from '../../ports/updates.ts'
-import { UpdateObserver, type UpdateObserverParts } from './lookout.ts'
+import { UpdateObserver, type UpdateObserverParts } from './observer.ts'
 
 export type UpdateLoopParts = UpdateObserverParts & {
   readonly state: () => State

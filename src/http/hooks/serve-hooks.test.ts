@@ -7,7 +7,7 @@ import { startTestServer, type TestServer, until } from '../../../test/faces/ser
 import { apiError } from '../../api/errors.ts'
 import { heartbeatResponse, hookResponse, relayResponse } from '../../api/hooks.ts'
 import { InMemorySecret } from '../../config/secret.ts'
-import { watchdogDriver, schema as watchdogSettings } from '../../heartbeats/watchdog.ts'
+import { watchdogDriver, schema as watchdogSettings } from '../../drivers/heartbeats/watchdog.ts'
 import type { WebhookAuth } from '../../ports/alerting.ts'
 
 let served: TestServer

@@ -1,6 +1,6 @@
 import type { Device, Outlet } from '../../api/power.ts'
 import { largest } from '../../core/long-lists.ts'
-import { isManagedElsewhere } from '../../core/power/in-hands.ts'
+import { isManagedElsewhere } from '../../core/power/managed-elsewhere.ts'
 import type { Verdict } from '../../core/state/features/evidence.ts'
 import type { LegStep, OperationPhase, PowerOperation } from '../../core/state/features/power.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'

@@ -10,7 +10,7 @@ import { healthySiteState, POLICY, powerCyclingState, stripNow } from '../../../
 import { UpdatingDaemon } from '../../../test/faces/updating-daemon.ts'
 import { onBattery, UPS } from '../../../test/faces/ups-situation.ts'
 import { missingPeers, peer } from '../../../test/peers/find-peer.ts'
-import { runChild } from '../../process/run-child.ts'
+import { runChild } from '../../io/process/run-child.ts'
 import { METRICS } from './table.ts'
 
 let served: TestServer

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { readdir, readFile } from 'node:fs/promises'
 import { extname, join, relative } from 'node:path'
-import { runChild } from '../../process/run-child.ts'
+import { runChild } from '../../io/process/run-child.ts'
 
 type Bytes = Uint8Array<ArrayBuffer>
 

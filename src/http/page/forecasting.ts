@@ -2,7 +2,7 @@ import type { PowerPlan } from '../../api/page.ts'
 import { clusterSentences, FORECAST_UNFINISHED, planTitle, ROUTINE_EVENT_CODES } from '../../api/words/ups-plan.ts'
 import { forecastOutage } from '../../core/plan/ups/forecast.ts'
 import { planRisks } from '../../core/ups/risks.ts'
-import { serveParentRequest } from '../../process/ask-apart.ts'
+import { serveParentRequest } from '../../io/process/run-in-child.ts'
 import type { ForecastInput } from './plan.ts'
 
 // Computes one forecast. This runs in a child process that plan.ts starts, so its memory is freed when it exits.

@@ -3,8 +3,8 @@ import { liveOutage } from '../../core/queries/supply.ts'
 import type { Result } from '../../core/result.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
+import { runInSubprocess } from '../../io/process/run-in-child.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { runInSubprocess } from '../../process/ask-apart.ts'
 
 export type ForecastInput = { readonly state: State; readonly at: At }
 type ForecastResult = Result<{ plan: PowerPlan }>

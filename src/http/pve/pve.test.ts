@@ -5,7 +5,7 @@ import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
 import { startTestServer, type TestServer } from '../../../test/faces/serving.ts'
 import { missingPeers, peer } from '../../../test/peers/find-peer.ts'
 import type { ClusterViews, NodeView } from '../../core/cluster/types.ts'
-import { runChild } from '../../process/run-child.ts'
+import { runChild } from '../../io/process/run-child.ts'
 
 const RECORDED = readFileSync(new URL('../../../test/fixtures/pve/exporter-metrics.txt', import.meta.url), 'utf8')
 

@@ -1,6 +1,6 @@
 import type { Outlet } from '../../api/power.ts'
 import type { Host, HostReport, Probe } from '../../api/status.ts'
-import { outletConflicts } from '../../core/power/outlet-doubts.ts'
+import { outletConflicts } from '../../core/power/outlet-conflicts.ts'
 import { derived } from '../../core/state/derived.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'

@@ -1,4 +1,4 @@
-import type { NodeWatchdogFacts } from '../../core/node-watchdog/inside.ts'
+import type { NodeWatchdogFacts } from '../../core/node-watchdog/inspection.ts'
 import { failure, type Result } from '../../core/result.ts'
 import type { NodeCommand } from '../../ports/node-shell.ts'
 import type { Action } from './actions.ts'

@@ -1,7 +1,7 @@
 // Preloaded into a watchdog to log each OFF to OFF_FILE, because the strip cannot tell which process sent it.
 import { appendFileSync } from 'node:fs'
 import { uptime } from 'node:os'
-import { KasaDevice } from '../../../src/power-devices/kasa/device.ts'
+import { KasaDevice } from '../../../src/drivers/power/kasa/device.ts'
 
 const { turnOff } = KasaDevice.prototype
 KasaDevice.prototype.turnOff = function (outlet, ...rest) {

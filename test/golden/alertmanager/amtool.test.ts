@@ -3,10 +3,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { checkAlertmanager } from '../../../src/alertmanager/check.ts'
-import { receiverText } from '../../../src/alertmanager/receiver-text.ts'
-import { matchRoutes } from '../../../src/alertmanager/routes.ts'
 import { readAlertmanager } from '../../../src/cli/read-alertmanager.ts'
+import { checkAlertmanager } from '../../../src/clients/alertmanager/check.ts'
+import { receiverText } from '../../../src/clients/alertmanager/receiver-text.ts'
+import { matchRoutes } from '../../../src/clients/alertmanager/routes.ts'
 import { missingPeers, peer } from '../../peers/find-peer.ts'
 import { generateConfiguration } from './generate.ts'
 

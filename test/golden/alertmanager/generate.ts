@@ -1,4 +1,4 @@
-import { STRUCTURES } from '../../../src/alertmanager/grammar/structures.ts'
+import { STRUCTURES } from '../../../src/clients/alertmanager/grammar/structures.ts'
 
 /** Sample YAML values for each type. The first table has valid values, and the second has nearly valid ones. */
 const RIGHT: Readonly<Record<string, readonly string[]>> = {

@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { checkAlertmanager } from '../../../src/alertmanager/check.ts'
-import { FINDING_CODES } from '../../../src/alertmanager/finding.ts'
-import { receiverText } from '../../../src/alertmanager/receiver-text.ts'
 import { readAlertmanager } from '../../../src/cli/read-alertmanager.ts'
 import { renderCheck } from '../../../src/cli/render/alertmanager.ts'
 import { painter } from '../../../src/cli/text/paint.ts'
+import { checkAlertmanager } from '../../../src/clients/alertmanager/check.ts'
+import { FINDING_CODES } from '../../../src/clients/alertmanager/finding.ts'
+import { receiverText } from '../../../src/clients/alertmanager/receiver-text.ts'
 
 /**
  * Each `CASE.yml` is checked, and the output is compared with `CASE.txt`. The lines `# relay-a: URL`, `# relay-b: URL`

@@ -3,8 +3,8 @@ import type { AlertingPath, AuditedEndpoint, AuditedGuest, AuditInput } from '..
 import { judgeCluster } from '../../../src/core/cluster/model.ts'
 import { config, guest, type LabSpec, lab, lrm, NOW } from '../../../src/core/cluster/testing/lab.ts'
 import type { HaStatus } from '../../../src/core/cluster/types.ts'
-import type { NodeWatchdogFacts } from '../../../src/core/node-watchdog/inside.ts'
-import { inside } from '../../../src/core/node-watchdog/testing/sights.ts'
+import type { NodeWatchdogFacts } from '../../../src/core/node-watchdog/inspection.ts'
+import { inside } from '../../../src/core/node-watchdog/testing/observations.ts'
 import type { DisarmRow } from '../../../src/core/state/features/disarm.ts'
 
 /** One test case. It lists the differences from a freshly installed home lab that does not use HA. */

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll } from 'vitest'
-import { buildNodeDeb } from '../../../src/ssh/node-package/deb.ts'
+import { buildNodeDeb } from '../../../src/clients/ssh/node-package/deb.ts'
 import { cannotBootHost, DebianHost, makeKey } from '../../peers/debian-host.ts'
 
 export const NAME = 'proxmox-watchdog-node'

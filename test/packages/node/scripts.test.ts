@@ -3,7 +3,7 @@ import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { NODE_FILES, nodeFile } from '../../../src/ssh/node-files.ts'
+import { NODE_FILES, nodeFile } from '../../../src/clients/ssh/node-files.ts'
 import { peer } from '../../peers/find-peer.ts'
 
 test('shellcheck finds nothing in any script of the package for nodes', ({ skip }) => {

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { NODE_FILES, nodeFile } from '../../../src/ssh/node-files.ts'
+import { NODE_FILES, nodeFile } from '../../../src/clients/ssh/node-files.ts'
 import { folderWith } from '../../images/strict-registry.ts'
 
 /** Returns the value of `key` as the node reads it from this file, or its refusal. */

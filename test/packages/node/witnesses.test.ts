@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { nodeFile } from '../../../src/clients/ssh/node-files.ts'
 import { classifyReboot } from '../../../src/core/reboots/classify.ts'
-import { nodeFile } from '../../../src/ssh/node-files.ts'
 import { bootLinux, KERNEL_OPTIONS, makeInitramfs, missingQemu } from '../../peers/qemu.ts'
 
 /** The address of the local loopback interface in QEMU's user network. */

@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { HOST_FUNCTIONS } from '../../../src/ssh/updates/host-updater.ts'
+import { HOST_FUNCTIONS } from '../../../src/clients/ssh/updates/host-updater.ts'
 import { missingPeers, peer } from '../find-peer.ts'
 import { missingQemu, startQemu } from '../qemu.ts'
 import { cannotBootProxmox, kernelPackage, kernelUpdate, NEW, OLD } from './proxmox-host.ts'

@@ -1,9 +1,9 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
+import { redfishDriver } from '../../../src/drivers/power/redfish/driver.ts'
+import { setup } from '../../../src/drivers/power/redfish/setup.ts'
 import { RedfishServer } from '../../../src/lab/servers/bmc/redfish.ts'
-import { redfishDriver } from '../../../src/power-devices/redfish/driver.ts'
-import { setup } from '../../../src/power-devices/redfish/setup.ts'
 import { ADDRESS, createSite } from '../rig.ts'
 import { LOGIN, SECRET } from '../subjects.ts'
 

@@ -1,10 +1,10 @@
 import { expect, onTestFinished } from 'vitest'
+import { KasaDevice } from '../../../src/drivers/power/kasa/device.ts'
+import { schema } from '../../../src/drivers/power/kasa/driver.ts'
+import { realRuntime } from '../../../src/drivers/power/kasa/runtime.ts'
 import { LAB_CREDENTIALS, type LabOptions, startLab } from '../../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../../src/lab/testing/network.ts'
 import { homeLab } from '../../../src/lab/world/index.ts'
-import { KasaDevice } from '../../../src/power-devices/kasa/device.ts'
-import { schema } from '../../../src/power-devices/kasa/driver.ts'
-import { realRuntime } from '../../../src/power-devices/kasa/runtime.ts'
 
 export const never = new AbortController().signal
 const PATIENCE_MS = 60_000

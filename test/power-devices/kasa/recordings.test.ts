@@ -5,10 +5,10 @@ import { existsSync, globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { readAnswerV2 } from '../../../src/drivers/power/kasa/broadcast.ts'
+import { connect, deviceBench } from '../../../src/drivers/power/kasa/testing/device-bench.ts'
 import { LAB_CREDENTIALS } from '../../../src/lab/servers/index.ts'
 import { TestKlapClient } from '../../../src/lab/servers/kasa/test-client.ts'
-import { readAnswerV2 } from '../../../src/power-devices/kasa/broadcast.ts'
-import { connect, deviceBench } from '../../../src/power-devices/kasa/testing/device-bench.ts'
 import { kasaBench, never } from './bench.ts'
 
 /* Recordings of real devices are python-kasa's, under the GPL, and are not part of this repository. */

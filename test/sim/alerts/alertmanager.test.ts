@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import type { InboxItem } from '../../../src/core/alert-catalog/types.ts'
+import { AlertmanagerNotifier } from '../../../src/drivers/channels/alertmanager/notifier.ts'
 import { AlertBench, BenchClock, type BenchOptions } from '../../../src/engine/testing/alert-bench.ts'
 import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../../../src/engine/testing/alert-samples.ts'
 import { MemoryAlertStore } from '../../../src/engine/testing/alert-store.ts'
-import type { HttpCall, HttpFailure, HttpResponse } from '../../../src/http-client/call.ts'
+import type { HttpCall, HttpFailure, HttpResponse } from '../../../src/io/http-client/call.ts'
 import { AlertmanagerEmulator } from '../../../src/lab/servers/channels/alertmanager.ts'
-import { AlertmanagerNotifier } from '../../../src/notify/alertmanager/notifier.ts'
 
 const DAY = 24 * HOUR
 const AWAY: HttpFailure = { ok: false, code: 'unreachable', sentence: 'the connection failed', mayHaveArrived: false }

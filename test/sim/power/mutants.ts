@@ -110,7 +110,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'HA is never armed again',
-    edits: edit('ups/ha/quieting.ts', 'if (!mustRearmHa(cluster) ||', 'if (mustRearmHa(cluster) ||'),
+    edits: edit('ups/ha/release.ts', 'if (!mustRearmHa(cluster) ||', 'if (mustRearmHa(cluster) ||'),
     first: 'HA on two nodes releases',
   },
   {
@@ -136,7 +136,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'ignored services are taken for released watchdogs',
     edits: edit(
-      'ups/answers.ts',
+      'ups/action-results.ts',
       "haWay === 'ignore' ? recordServicesIgnored(edit, cluster) : recordHaReleased(edit, cluster)",
       'haWay === undefined ? recordServicesIgnored(edit, cluster) : recordHaReleased(edit, cluster)',
     ),
@@ -253,7 +253,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
       ),
       // A host that seemed dead when the cycle was planned is probed again, no matter who requested the cycle.
       ...edit('power/arbiter.ts', ' || seemsDead(draft, request.target))', ')'),
-      ...edit('guards/life.ts', "purposes: ['recovery', 'ups']", "purposes: ['recovery']"),
+      ...edit('guards/liveness.ts', "purposes: ['recovery', 'ups']", "purposes: ['recovery']"),
       ...edit('guards/power.ts', "purposes: ['ups'], check: alreadyBooting", 'purposes: [], check: alreadyBooting'),
     ],
     first: 'in a power failure, a host that',

@@ -1,7 +1,7 @@
 import type { AlertRecord, ConditionResult } from '../../alert-catalog/own-types.ts'
 import { SHUT_DOWN_MS } from '../../cluster/clean-stops.ts'
 import { OUTLET_PREFIX, operationOn } from '../../power/arbiter.ts'
-import { isManagedElsewhere } from '../../power/in-hands.ts'
+import { isManagedElsewhere } from '../../power/managed-elsewhere.ts'
 import type { Draft } from '../../state/draft.ts'
 import type { Verdict } from '../../state/features/evidence.ts'
 import type { PowerOperation } from '../../state/features/power.ts'

@@ -1,5 +1,5 @@
 import type { ConditionName } from '../../alert-catalog/table.ts'
-import { outletConflicts } from '../../power/outlet-doubts.ts'
+import { outletConflicts } from '../../power/outlet-conflicts.ts'
 import { liveOutage } from '../../queries/supply.ts'
 import { feedsOf } from '../../state/initial.ts'
 import { policyIndex } from '../../state/policy-index.ts'

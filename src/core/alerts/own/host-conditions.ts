@@ -2,7 +2,7 @@ import type { AlertRecord, ConditionResult } from '../../alert-catalog/own-types
 import type { ConditionName } from '../../alert-catalog/table.ts'
 import { describe } from '../../evidence/observe.ts'
 import { count, durationText } from '../../phrase.ts'
-import { type OutletConflict, outletConflicts, remedyFor } from '../../power/outlet-doubts.ts'
+import { type OutletConflict, outletConflicts, remedyFor } from '../../power/outlet-conflicts.ts'
 import { cyclesNote, whyNotCycled } from '../../recovery/recover.ts'
 import { modeOf } from '../../state/initial.ts'
 import type { HostPolicy } from '../../state/policy.ts'

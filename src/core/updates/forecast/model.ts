@@ -3,7 +3,7 @@ import type { ActionOf } from '../../state/features/cluster-actions.ts'
 import type { HostFacts, PendingUpgrade } from '../../state/features/update-host.ts'
 import type { UpdateGuest, UpdateSite } from '../../state/features/update-observation.ts'
 import type { GuestMove, HostUpdate, UpdateWork } from '../../state/features/updates.ts'
-import type { InspectedHostContext } from '../scene.ts'
+import type { InspectedHostContext } from '../host-context.ts'
 import { guestsOn, runningOn, survivorOf } from '../site.ts'
 import { GUEST_DOWN_MS } from '../steps/drain.ts'
 

@@ -10,9 +10,9 @@ import {
   serviceObjections,
   startObjections,
 } from '../checks.ts'
+import { type InspectedHostContext, inspectedHostContextOf } from '../host-context.ts'
 import { placeGuests } from '../placement.ts'
 import type { UpdateRunEditor } from '../run-edit.ts'
-import { type InspectedHostContext, inspectedHostContextOf } from '../scene.ts'
 import { opensInMs } from '../windows.ts'
 import { finishHost } from './finish.ts'
 

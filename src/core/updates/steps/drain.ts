@@ -1,9 +1,9 @@
 import { list } from '../../phrase.ts'
 import type { UpdateGuest } from '../../state/features/update-observation.ts'
 import type { GuestMove, Placement } from '../../state/features/updates.ts'
+import type { HostContext } from '../host-context.ts'
 import { placeGuests } from '../placement.ts'
 import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-edit.ts'
-import type { HostContext } from '../scene.ts'
 import { guestIn, runningOn } from '../site.ts'
 
 /** Proxmox's own default for a guest without `down=`. */

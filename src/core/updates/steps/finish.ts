@@ -4,8 +4,8 @@ import type { Draft } from '../../state/draft.ts'
 import type { HostUpdate, UpdateRun } from '../../state/features/updates.ts'
 import { elapsedMs } from '../../time.ts'
 import { serviceObjections } from '../checks.ts'
+import type { InspectedHostContext } from '../host-context.ts'
 import type { UpdateRunEditor } from '../run-edit.ts'
-import type { InspectedHostContext } from '../scene.ts'
 
 const MAX_KEPT_RUNS = 20
 

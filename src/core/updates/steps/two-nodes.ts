@@ -2,8 +2,8 @@ import { decideRelease, ownersOf } from '../../actions/shared-settings.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { list } from '../../phrase.ts'
 import type { HostUpdate } from '../../state/features/updates.ts'
+import type { HostContext } from '../host-context.ts'
 import type { UpdateRunEditor } from '../run-edit.ts'
-import type { HostContext } from '../scene.ts'
 import { survivorOf } from '../site.ts'
 
 type HaRelease = NonNullable<HostUpdate['haRelease']>

@@ -2,8 +2,8 @@ import { durationText } from '../../phrase.ts'
 import type { HostObservation } from '../../state/features/update-observation.ts'
 import type { HostUpdate, UpdateRun } from '../../state/features/updates.ts'
 import { busyObjections, problemObjections, rebootReasonsOf, serviceObjections } from '../checks.ts'
+import type { InspectedHostContext } from '../host-context.ts'
 import type { UpdateRunEditor } from '../run-edit.ts'
-import type { InspectedHostContext } from '../scene.ts'
 import { releaseWatchdogs } from './two-nodes.ts'
 
 /** An upgrade may restart the network and sshd, but that never takes this long. */

@@ -6,7 +6,7 @@ import type { Supply, UnitNow, UnitRow } from '../../state/features/ups.ts'
 import type { UpsReading } from '../../state/features/ups-site.ts'
 import type { UnitPolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs } from '../../time.ts'
-import { type InterpretedReading, interpretReading } from './meaning.ts'
+import { type InterpretedReading, interpretReading } from './interpret.ts'
 
 /** The maximum age of the stored UPS state. It is short on battery, because a restart continues from it. */
 const PERSIST_ON_BATTERY_MS = 15_000

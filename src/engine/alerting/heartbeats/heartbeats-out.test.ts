@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { HealthResult } from '../../../core/alerts/heartbeats/proof.ts'
-import { uptimeKumaDriver } from '../../../heartbeats/uptime-kuma.ts'
+import { uptimeKumaDriver } from '../../../drivers/heartbeats/uptime-kuma.ts'
 import { wasDown } from '../../../lab/servers/heartbeats/uptime-kuma.ts'
 import type { HeartbeatOutcome } from '../../../ports/heartbeat.ts'
 import { ManualClock } from '../../testing/manual-clock.ts'

@@ -1,5 +1,5 @@
-import type { NodeWatchdogFacts } from '../../../core/node-watchdog/inside.ts'
-import { inside } from '../../../core/node-watchdog/testing/sights.ts'
+import type { NodeWatchdogFacts } from '../../../core/node-watchdog/inspection.ts'
+import { inside } from '../../../core/node-watchdog/testing/observations.ts'
 import type { NodeCommand, NodeShell } from '../../../ports/node-shell.ts'
 
 /** A fake shell on one node, which applies commands to its watchdog-mux and records them. */

@@ -1,0 +1,141 @@
+import { getServers } from 'node:dns'
+import { lookup } from 'node:dns/promises'
+import { statfsSync } from 'node:fs'
+import { isIP } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Configuration } from '../../config/configuration.ts'
+import { openToNetworkAt } from '../../config/risks/plain.ts'
+import { SecretMissing } from '../../config/secret.ts'
+import type { AlertingDependency, AlertingPath } from '../../core/audit/types.ts'
+import { inPath } from '../../io/process/in-path.ts'
+import type { AlertingStatus } from '../../ports/alerting.ts'
+import { ownAddresses } from '../configuration/surroundings.ts'
+import { defaultGateway } from '../default-gateway.ts'
+
+/** The values of TMPFS_MAGIC and RAMFS_MAGIC from statfs(2). */
+const MEMORY_FILESYSTEMS = new Set([0x01021994, 0x858458f6])
+const LOOKUP_MS = 3_000
+const IMAGE_VARIABLE = 'PROXMOX_WATCHDOG_IMAGE'
+
+type UnresolvedDependency = Pick<AlertingDependency, 'what' | 'name'> & { readonly hosts: readonly string[] }
+
+/** Collects what the delivery of the watchdog's own alerts depends on, and resolves the host names involved. */
+export async function gatherAlertDependencies(
+  configuration: Configuration,
+  nowMs: number,
+  alerting: AlertingStatus | undefined,
+): Promise<AlertingPath> {
+  const { channels, heartbeats, relay } = configuration.alerting
+  const image = process.env[IMAGE_VARIABLE]
+  const drill = alerting && {
+    ...(alerting.drill === undefined ? {} : { lastMs: alerting.drill.startedMs, lastOk: alerting.drill.ok }),
+    ...(alerting.drillOkMs === undefined ? {} : { lastOkMs: alerting.drillOkMs }),
+  }
+  return {
+    nowMs,
+    ownAddresses: ownAddresses(),
+    relied: await Promise.all(listDependencies(configuration).map(resolveDependency)),
+    channels: channels.map(({ name }) => name),
+    heartbeats: heartbeats.map(({ name }) => name),
+    relay: relay !== undefined,
+    drill,
+    fping: inPath('fping', process.env.PATH ?? ''),
+    stateDirectory: configuration.stateDirectory,
+    stateOnTmpfs: inMemory(configuration.stateDirectory),
+    openApi: openApiOf(configuration.http),
+    ...(image === undefined || image === ''
+      ? {}
+      : { image: { reference: image, pinned: /@sha256:[0-9a-f]{64}$/.test(image) } }),
+  }
+}
+
+function listDependencies({ powerDevices, alerting }: Configuration): UnresolvedDependency[] {
+  const { channels, heartbeats, relay } = alerting
+  const gateway = defaultGateway()
+  const servers = getServers().map((server) => server.replace(/^\[(.*)\](?::\d+)?$/, '$1'))
+  return [
+    ...powerDevices.map(({ name, endpoint }) => ({ what: 'power-device' as const, name, hosts: hostsIn(endpoint) })),
+    ...servers.map((name) => ({ what: 'name-server' as const, name, hosts: [name] })),
+    ...(gateway === undefined ? [] : [{ what: 'gateway' as const, name: gateway, hosts: [gateway] }]),
+    ...channels.map(({ name, settings }) => ({ what: 'channel' as const, name, hosts: hostsIn(settings) })),
+    ...heartbeats.map(({ name, settings }) => ({ what: 'heartbeat' as const, name, hosts: hostsIn(settings) })),
+    ...(relay === undefined ? [] : [{ what: 'relay' as const, name: relay.peer, hosts: hostsIn(relay.peer) }]),
+  ]
+}
+
+async function resolveDependency({ what, name, hosts }: UnresolvedDependency): Promise<AlertingDependency> {
+  const found = await Promise.all(hosts.map(addressesOf))
+  return { what, name, addresses: [...new Set(found.flat())] }
+}
+
+/**
+ * Resolves a host name. If the lookup fails or times out, the audit still lists the name but cannot compare its
+ * addresses.
+ */
+async function addressesOf(host: string): Promise<readonly string[]> {
+  if (isIP(host) !== 0) return [host]
+  const late = new AbortController()
+  const limit = sleep(LOOKUP_MS, [], { signal: late.signal, ref: false }).catch(() => [])
+  const looked = lookup(host, { all: true })
+    .then((all) => all.map(({ address }) => address))
+    .catch(() => [])
+  const addresses = await Promise.race([looked, limit])
+  late.abort()
+  return addresses
+}
+
+function inMemory(directory: string): boolean {
+  try {
+    return MEMORY_FILESYSTEMS.has(statfsSync(directory).type)
+  } catch {
+    return false
+  }
+}
+
+const ADDRESS_FIELDS = new Set(['host', 'server', 'address', 'url', 'urls', 'endpoint', 'ip'])
+const MAX_DEPTH = 4
+
+/**
+ * Extracts the host names from the address fields in the settings of a driver or a channel. If an address is a secret,
+ * only its host is used.
+ */
+export function hostsIn(settings: unknown): readonly string[] {
+  return [...new Set(typeof settings === 'string' ? hostOf(settings) : collectHosts(settings, 0))]
+}
+
+function collectHosts(value: unknown, depth: number): string[] {
+  if (typeof value !== 'object' || value === null || depth > MAX_DEPTH) return []
+  return Object.entries(value).flatMap(([key, each]) => {
+    const texts = Array.isArray(each) ? each : [each]
+    const own = ADDRESS_FIELDS.has(key) ? texts.flatMap((text) => hostOf(revealText(text))) : []
+    return [...own, ...texts.flatMap((text) => collectHosts(text, depth + 1))]
+  })
+}
+
+function revealText(value: unknown): string {
+  if (typeof value === 'string') return value
+  if (typeof value !== 'object' || value === null || !('reveal' in value) || typeof value.reveal !== 'function')
+    return ''
+  try {
+    return String(value.reveal())
+  } catch (error) {
+    if (!(error instanceof SecretMissing)) throw error
+    return ''
+  }
+}
+
+/** Extracts the host from text such as `https://10.0.0.1:8006/x`, `10.0.0.1:9999` or `strip.lan`. */
+function hostOf(text: string): string[] {
+  const url = /^[a-z][a-z0-9+.-]*:\/\//i.test(text) ? URL.parse(text) : URL.parse(`any://${bracketed(text)}`)
+  const host = url?.hostname.replace(/^\[|\]$/g, '') ?? ''
+  return /^[A-Za-z0-9][A-Za-z0-9.:_-]*$/.test(host) ? [host] : []
+}
+
+function bracketed(text: string): string {
+  return isIP(text) === 6 ? `[${text}]` : text
+}
+
+function openApiOf(http: Configuration['http']): AlertingPath['openApi'] {
+  const where = openToNetworkAt(http)
+  return where === undefined ? undefined : { where, withPage: http.read === 'everybody' }
+}

@@ -1,0 +1,212 @@
+import type { Result } from '../../../core/result.ts'
+import { characterClass, classOfEscape, escapeCodePoint, InvalidRegExpError, isClassEscape } from './regexp-class.ts'
+
+/**
+ * A translated Go regular expression. `test` is undefined if Go accepts the expression but it cannot be translated.
+ * `since` is the first Alertmanager version that accepts it.
+ */
+export type GoRegExp = Result<{ test?: (text: string) => boolean; since?: string }>
+
+const MAX_REPEAT = 1_000
+const MAX_DEPTH = 1_000
+/** These anchors match at the ends of the whole text, like Go's `^` and `$` without the `m` flag. */
+const TEXT_START = '(?<![\\s\\S])'
+const TEXT_END = '(?![\\s\\S])'
+
+/**
+ * Compiles a Go regular expression. Like Alertmanager (`labels.NewMatcher`), it anchors the expression by wrapping it
+ * in text, so `a)|(?:b` is valid too. It parses with Go's grammar (regexp/syntax/parse.go in Go 1.22, flags
+ * `syntax.Perl`) and translates piece by piece, because JavaScript accepts syntax that Go rejects, such as look-ahead.
+ */
+export function goRegExp(source: string): GoRegExp {
+  const reader = new GoRegExpParser(`^(?:${source})$`)
+  try {
+    const body = reader.whole()
+    const expression = reader.strange ? undefined : tryCompile(body)
+    return { ok: true, since: reader.since, test: expression && ((text) => expression.test(text)) }
+  } catch (error) {
+    if (error instanceof InvalidRegExpError) return { ok: false, sentence: error.message }
+    if (error instanceof RangeError) return { ok: false, sentence: 'it is nested too deeply' }
+    throw error
+  }
+}
+
+function tryCompile(body: string): RegExp | undefined {
+  try {
+    return new RegExp(body, 'v')
+  } catch {
+    return undefined
+  }
+}
+
+type Flags = { readonly i: boolean; readonly m: boolean; readonly s: boolean }
+/** An expression that can be repeated. `times` is the product of the repetition counts nested in it. */
+type Piece = { readonly text: string; readonly times: number }
+
+class GoRegExpParser {
+  /** The first Alertmanager version that accepts the whole expression. */
+  since: string | undefined
+  /** Whether the expression uses syntax that Go accepts but this parser does not translate. */
+  strange = false
+  readonly #source: string
+  readonly #names = new Set<string>()
+  #at = 0
+  #depth = 0
+
+  constructor(source: string) {
+    this.#source = source
+  }
+
+  whole(): string {
+    const { text } = this.#alternatives({ i: false, m: false, s: false })
+    if (this.#at < this.#source.length) throw new InvalidRegExpError('a closing parenthesis has no opening one')
+    return text
+  }
+
+  /** Parses alternatives up to the end of the source or the closing parenthesis. */
+  #alternatives(given: Flags): Piece {
+    if (++this.#depth > MAX_DEPTH) throw new InvalidRegExpError('it is nested too deeply')
+    let flags = given
+    const ways: Piece[][] = [[]]
+    let repeated = false
+    while (this.#at < this.#source.length && !this.#peek(')')) {
+      const pieces = ways.at(-1) as Piece[]
+      if (this.#consume('|')) {
+        ways.push([])
+        repeated = false
+        continue
+      }
+      const repetition = this.#repetition()
+      if (repetition !== undefined) {
+        if (repeated) throw new InvalidRegExpError('a repetition is repeated')
+        pieces.push(this.#repeat(pieces.pop(), repetition))
+        repeated = true
+        continue
+      }
+      repeated = false
+      const set = this.#flagGroup(flags)
+      if (set === undefined) pieces.push(...this.#pieces(flags))
+      else {
+        flags = set
+        // In Go, a repetition after a bare flag group applies to the expression before the flags.
+        if (/^(?:[*+?]|\{\d+(?:,\d*)?\})/.test(this.#rest())) this.strange = true
+      }
+    }
+    this.#depth -= 1
+    const times = Math.max(1, ...ways.flat().map((piece) => piece.times))
+    return { text: ways.map((pieces) => pieces.map(({ text }) => text).join('')).join('|'), times }
+  }
+
+  #repetition(): { readonly text: string; readonly maxTimes: number } | undefined {
+    const found = /^(?:[*+?]|\{(0|[1-9]\d*)(?:(,)(0|[1-9]\d*)?)?\})/.exec(this.#rest())
+    if (found === null) return undefined
+    const [text, from, comma, to] = found
+    this.#at += text.length
+    const lazy = this.#consume('?') ? '?' : ''
+    if (from === undefined) return { text: text + lazy, maxTimes: 1 }
+    const [min, max] = [Number(from), comma === undefined ? Number(from) : Number(to ?? from)]
+    if (min > MAX_REPEAT || max > MAX_REPEAT || min > max)
+      throw new InvalidRegExpError(`${text} is not a valid repetition`)
+    return { text: text + lazy, maxTimes: Math.max(1, max) }
+  }
+
+  #repeat(piece: Piece | undefined, { text, maxTimes }: { readonly text: string; readonly maxTimes: number }): Piece {
+    if (piece === undefined) throw new InvalidRegExpError(`there is nothing before ${text} to repeat`)
+    const times = piece.times * maxTimes
+    if (maxTimes > 1 && times > MAX_REPEAT) throw new InvalidRegExpError('its repetitions multiply to more than 1000')
+    return { text: `(?:${piece.text})${text}`, times }
+  }
+
+  /** Parses a bare flag group such as `(?i)`, which applies to the rest of the enclosing group. */
+  #flagGroup(flags: Flags): Flags | undefined {
+    const found = /^\(\?([imsU]*)(?:(-)([imsU]+))?\)/.exec(this.#rest())
+    if (found === null) return undefined
+    this.#at += found[0].length
+    return applyFlags(flags, found[1], found[3])
+  }
+
+  #pieces(flags: Flags): Piece[] {
+    if (this.#peek('(')) return [this.#group(flags)]
+    const one = (text: string) => [{ text: flags.i ? `(?i:${text})` : text, times: 1 }]
+    const next = this.#next()
+    if (next === '.') return one(flags.s ? '[\\s\\S]' : '[^\\n]')
+    if (next === '^') return one(flags.m ? '(?<![^\\n])' : TEXT_START)
+    if (next === '$') return one(flags.m ? '(?![^\\n])' : TEXT_END)
+    if (next === '[') {
+      const { text, length } = characterClass(this.#rest())
+      this.#at += length
+      return one(text)
+    }
+    if (next !== '\\') return one(escapeCodePoint(next.codePointAt(0) as number))
+    return this.#backslash(one)
+  }
+
+  #backslash(one: (text: string) => Piece[]): Piece[] {
+    if (this.#consume('A')) return one(TEXT_START)
+    if (this.#consume('z')) return one(TEXT_END)
+    // In Go, word boundaries consider only ASCII letters. JavaScript's `i` flag would add other letters.
+    if (this.#consume('b')) return [{ text: '\\b', times: 1 }]
+    if (this.#consume('B')) return [{ text: '\\B', times: 1 }]
+    if (this.#consume('Q')) {
+      const end = this.#source.indexOf('\\E', this.#at)
+      const literal = this.#source.slice(this.#at, end < 0 ? undefined : end)
+      this.#at = end < 0 ? this.#source.length : end + 2
+      return [...literal].flatMap((character) => one(escapeCodePoint(character.codePointAt(0) as number)))
+    }
+    const { text, length } = classOfEscape(this.#rest())
+    this.#at += length
+    return one(isClassEscape(text) ? `[${text}]` : text)
+  }
+
+  #group(flags: Flags): Piece {
+    const opening = /^\((?:\?(?:(P)?<([^>]*)>|([imsU]*)(?:(-)([imsU]+))?:))?/.exec(this.#rest()) ?? ['(']
+    const [text, python, name, on, , off] = opening
+    if (text === '(' && this.#rest().startsWith('(?'))
+      throw new InvalidRegExpError(`${operatorOf(this.#rest())} is not supported`)
+    this.#at += text.length
+    if (name !== undefined) this.#registerGroupName(name, python !== undefined)
+    const inner = this.#alternatives(applyFlags(flags, on, off))
+    if (!this.#consume(')')) throw new InvalidRegExpError('a parenthesis is not closed')
+    return { text: `(?:${inner.text})`, times: inner.times }
+  }
+
+  #registerGroupName(name: string, python: boolean): void {
+    if (!/^\w+$/.test(name)) throw new InvalidRegExpError('the name of a group is not valid')
+    if (this.#names.has(name)) throw new InvalidRegExpError('two groups have the same name')
+    this.#names.add(name)
+    // This syntax needs Go 1.22, and Alertmanager 0.28 is the first release built with it.
+    if (!python) this.since = '0.28'
+  }
+
+  #rest(): string {
+    return this.#source.slice(this.#at)
+  }
+
+  #peek(character: string): boolean {
+    return this.#source.startsWith(character, this.#at)
+  }
+
+  #consume(character: string): boolean {
+    if (!this.#peek(character)) return false
+    this.#at += character.length
+    return true
+  }
+
+  #next(): string {
+    const character = String.fromCodePoint(this.#source.codePointAt(this.#at) as number)
+    this.#at += character.length
+    return character
+  }
+}
+
+function applyFlags(flags: Flags, on = '', off = ''): Flags {
+  const is = (flag: keyof Flags) => (flags[flag] || on.includes(flag)) && !off.includes(flag)
+  return { i: is('i'), m: is('m'), s: is('s') }
+}
+
+/** Returns the common name of an unsupported group operator, for use in an error message. */
+function operatorOf(rest: string): string {
+  const [look, behind] = /^\(\?(<?)[=!]/.exec(rest) ?? []
+  if (look !== undefined) return `${behind === '' ? 'look-ahead' : 'look-behind'}, ${look}...),`
+  return [...rest].slice(0, 3).join('')
+}

@@ -1,0 +1,102 @@
+import type { Result } from '../../core/result.ts'
+import { goRegExp } from './go/regexp.ts'
+import type { Labels, Matcher, Operator, RawMatcher } from './matcher-types.ts'
+import { readUtf8Matchers } from './matcher-utf8.ts'
+
+/** A parsed matcher. `since` is the first Alertmanager version that accepts it, if 0.25 does not. */
+export type ParsedMatcher = Result<{ matcher: Matcher; since?: string }>
+export type ParsedMatchers = Result<{ matchers: readonly Matcher[]; since?: string }>
+
+/** Go's `\s` matches only these whitespace characters. */
+const MATCHER = /^[\t\n\f\r ]*([a-zA-Z_:][a-zA-Z0-9_:]*)[\t\n\f\r ]*(=~|=|!=|!~)[\t\n\f\r ]*([\s\S]*?)[\t\n\f\r ]*$/
+
+export function matcher(name: string, operator: Operator, value: string): ParsedMatcher {
+  if (operator === '=' || operator === '!=') {
+    return { ok: true, matcher: { name, operator, value, test: (found) => (found === value) === (operator === '=') } }
+  }
+  const expression = goRegExp(value)
+  if (!expression.ok)
+    return { ok: false, sentence: `its regular expression is not valid in Go: ${expression.sentence}` }
+  const { test, since } = expression
+  return {
+    ok: true,
+    matcher: {
+      name,
+      operator,
+      value,
+      test: test && ((found) => test(found) === (operator === '=~')),
+    },
+    since,
+  }
+}
+
+/** Reports whether all matchers match. A missing label counts as empty (`labels.Matchers.Matches`). */
+export function allMatch(matchers: readonly Matcher[], labels: Labels): boolean {
+  return matchers.every(({ name, test }) => test?.(Object.hasOwn(labels, name) ? (labels[name] ?? '') : '') ?? false)
+}
+
+/**
+ * Parses one entry of `matchers`, which is either `a="b"` or a comma-separated list with optional braces. It tries the
+ * grammar of `labels.ParseMatchers` in 0.25 first and falls back to the one added in 0.27 (matcher/compat/parse.go).
+ */
+export function parseMatchers(text: string): ParsedMatchers {
+  const classic = parseClassicMatchers(text)
+  if (classic.ok) return compileMatchers(classic.matchers)
+  const newer = readUtf8Matchers(text)
+  if (newer === undefined) return classic
+  const made = compileMatchers(newer)
+  return made.ok ? { ...made, since: made.since ?? '0.27' } : made
+}
+
+function compileMatchers(raw: readonly RawMatcher[]): ParsedMatchers {
+  const matchers: Matcher[] = []
+  let since: string | undefined
+  for (const { name, operator, value } of raw) {
+    const made = matcher(name, operator, value)
+    if (!made.ok) return made
+    matchers.push(made.matcher)
+    since ??= made.since
+  }
+  return { ok: true, matchers, since }
+}
+
+type RawMatchersResult = Result<{ matchers: readonly RawMatcher[] }>
+
+function parseClassicMatchers(text: string): RawMatchersResult {
+  const matchers: RawMatcher[] = []
+  for (const part of splitAtCommas(text.replace(/^\{/, '').replace(/\}$/, ''))) {
+    const [, name = '', operator, raw = ''] = MATCHER.exec(part) ?? []
+    if (operator === undefined) return { ok: false, sentence: 'this is not a matcher, such as severity="critical"' }
+    const value = unquoteValue(raw)
+    if (value === undefined) return { ok: false, sentence: 'a double quote is misplaced or missing' }
+    matchers.push({ name, operator: operator as Operator, value })
+  }
+  return { ok: true, matchers }
+}
+
+/** Splits the text at commas outside quotes. A trailing comma is ignored. */
+function splitAtCommas(text: string): string[] {
+  const parts = ['']
+  let quoted = false
+  let escaped = false
+  for (const character of text) {
+    if (character === ',' && !quoted) {
+      parts.push('')
+      continue
+    }
+    if (character === '"' && !escaped) quoted = !quoted
+    if (character !== ',') escaped = character === '\\' && !escaped
+    parts[parts.length - 1] += character
+  }
+  return parts.at(-1)?.trim() === '' ? parts.slice(0, -1) : parts
+}
+
+/** Unescapes a quoted or unquoted value. A backslash is literal unless `"`, `\` or `n` follows it. */
+function unquoteValue(raw: string): string | undefined {
+  const quoted = raw.startsWith('"')
+  if (quoted && (raw.length < 2 || !raw.endsWith('"'))) return undefined
+  const inner = quoted ? raw.slice(1, -1) : raw
+  if (/(?<!\\)(?:\\\\)*"/.test(inner)) return undefined
+  if (quoted && /(?<!\\)(?:\\\\)*\\$/.test(inner)) return undefined
+  return inner.replace(/\\(["\\n])/g, (_, character: string) => (character === 'n' ? '\n' : character))
+}

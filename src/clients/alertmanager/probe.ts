@@ -1,0 +1,78 @@
+import { httpCall } from '../../io/http-client/call.ts'
+import { redactedUrl } from './address.ts'
+import { type AlertmanagerFinding, finding } from './finding.ts'
+import { addressEntry, type Webhook } from './receivers.ts'
+
+const PROBE_TIMEOUT_MS = 5_000
+/** These statuses mean that the server does not support HEAD. The probe then sends an empty POST. */
+const HEAD_UNSUPPORTED = new Set([405, 501])
+
+/**
+ * Sends a HEAD request to each webhook URL and reports redirects and URLs that are unreachable from this machine. It
+ * does not verify certificates or present credentials.
+ */
+export async function probeWebhooks(
+  webhooks: readonly Webhook[],
+  signal: AbortSignal,
+): Promise<readonly AlertmanagerFinding[]> {
+  const found = await Promise.all(
+    webhooks.map(async (hook) => {
+      const { url } = hook
+      return url === undefined || !/^https?:\/\//i.test(url) ? undefined : await probe(hook, url, signal)
+    }),
+  )
+  return found.filter((one) => one !== undefined)
+}
+
+async function probe(hook: Webhook, url: string, signal: AbortSignal): Promise<AlertmanagerFinding | undefined> {
+  const ask = (method: 'HEAD' | 'POST') =>
+    httpCall({
+      url,
+      method,
+      timeoutMs: PROBE_TIMEOUT_MS,
+      signal,
+      tls: { verify: false },
+      body: method === 'POST' ? '' : undefined,
+    })
+  let answer = await ask('HEAD')
+  if (answer.ok && HEAD_UNSUPPORTED.has(answer.status)) answer = await ask('POST')
+  if (!answer.ok) {
+    return finding('warning', 'url-unreachable', addressEntry(hook), {
+      sentence: `${redactedUrl(url)} is not reachable from this machine: ${answer.sentence}.`,
+      why: 'If Alertmanager does not reach it either, nobody is notified.',
+      remedy: 'Run this check on the machine that runs Alertmanager.',
+    })
+  }
+  if (answer.status < 300 || answer.status >= 400) return undefined
+  const { location } = answer.headers
+  const goal = typeof location === 'string' && URL.canParse(location, url) ? new URL(location, url).href : undefined
+  const { severity, why } = redirectConsequence(answer.status, goal !== undefined && followsRedirects(hook))
+  return finding(severity, 'url-redirects', addressEntry(hook), {
+    sentence: `${redactedUrl(url)} responds with a redirect (${answer.status})${goal === undefined ? '' : `, to ${redactedUrl(goal)}`}.`,
+    why,
+    remedy: 'Give the final address, and set follow_redirects: false.',
+  })
+}
+
+function followsRedirects({ httpConfig }: Webhook): boolean {
+  return httpConfig.get('follow_redirects').flag() !== false
+}
+
+/**
+ * Describes the effect of a redirect on a notification. Go's client repeats the full POST after 307 and 308, sends an
+ * empty GET after 301, 302 and 303, and follows no other status (`redirectBehavior` in net/http/client.go).
+ */
+function redirectConsequence(status: number, followed: boolean): Pick<AlertmanagerFinding, 'severity' | 'why'> {
+  if (followed && (status === 307 || status === 308)) {
+    return {
+      severity: 'note',
+      why: 'Alertmanager follows it, and the alerts arrive, but delivery depends on one more URL.',
+    }
+  }
+  if (followed && [301, 302, 303].includes(status)) {
+    const why =
+      'Alertmanager follows it, the POST then becomes an empty GET, and that counts as delivered: every alert is lost without notice.'
+    return { severity: 'error', why }
+  }
+  return { severity: 'error', why: 'Alertmanager does not follow it: every notification fails.' }
+}

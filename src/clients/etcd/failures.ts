@@ -1,0 +1,68 @@
+import { type CodedFailure, failure } from '../../core/result.ts'
+
+export type EtcdCode =
+  | 'unreachable'
+  | 'stale-connection'
+  | 'timeout'
+  | 'tls'
+  | 'no-quorum'
+  | 'full'
+  | 'forbidden'
+  | 'login-needed'
+  | 'login-refused'
+  | 'too-large'
+  | 'no-lease'
+  | 'refused'
+  | 'malformed-answer'
+
+/** The patterns match the messages in api/v3rpc/rpctypes/error.go of etcd-io/etcd, which the gateway passes on. */
+const REFUSALS: readonly (readonly [RegExp, EtcdCode, string])[] = [
+  [
+    /database space exceeded/,
+    'full',
+    'etcd is full and rejects writes. Compact and defragment it, then run `etcdctl alarm disarm`.',
+  ],
+  [/permission denied/, 'forbidden', 'etcd denies access. Grant the user `readwrite` on `pair.prefix`.'],
+  [/invalid auth token|user name is empty|revision .*is old/, 'login-needed', 'A login is needed: set `pair.login`.'],
+  [/authentication failed/, 'login-refused', 'etcd refuses the user name or the password of `pair.login`.'],
+  [
+    /authentication is not enabled/,
+    'login-refused',
+    'Authentication is not enabled in etcd. Run `etcdctl auth enable`, or remove `pair.login`.',
+  ],
+  [
+    /CommonName/,
+    'login-refused',
+    'With authentication enabled, etcd accepts only a client certificate without a common name.',
+  ],
+  [
+    /too many operations/,
+    'too-large',
+    'etcd allows too few operations per transaction. Set `--max-txn-ops` to 128 or more.',
+  ],
+  [
+    /request is too large|larger than max/,
+    'too-large',
+    'A row exceeds etcd’s request size limit. Raise its `--max-request-bytes`.',
+  ],
+  [/requested lease not found/, 'no-lease', 'The lease has expired.'],
+  [/no leader|leader changed|request timed out/, 'no-quorum', 'This etcd member cannot reach a quorum.'],
+]
+
+export function refusalOf(status: number, said: string): CodedFailure<EtcdCode> {
+  const known = REFUSALS.find(([pattern]) => pattern.test(said))
+  if (known !== undefined) return failure(known[1], known[2])
+  const words = /^(?:etcdserver|auth|connection error|all SubConns)[\x20-\x7e]{0,300}/.exec(said)?.[0]
+  if (words !== undefined) return failure('refused', `The call was refused (${words}).`)
+  return failure(
+    'malformed-answer',
+    `This is not etcd’s JSON gateway (HTTP ${status}). Check the address, and \`--enable-grpc-gateway\`.`,
+  )
+}
+
+export function connectionFailure(code: string, isStale: boolean): CodedFailure<EtcdCode> {
+  if (code === 'CERT_HAS_EXPIRED') return failure('tls', 'Its certificate has expired. Renew it.')
+  if (/TLS|SSL|CERT|UNABLE_TO|EPROTO/.test(code))
+    return failure('tls', `The secure connection failed (${code}). Check \`pair.tls\`.`)
+  return failure(isStale ? 'stale-connection' : 'unreachable', `The connection failed (${code}).`)
+}

@@ -1,0 +1,36 @@
+import { durationText } from '../../core/phrase.ts'
+import type { Result } from '../../core/result.ts'
+import { runChild } from '../../io/process/run-child.ts'
+
+const TIMEOUT_MS = 300_000
+
+/** A Git repository. `login` has the form `USER:PASSWORD` and is used for HTTPS. */
+export type Repository = { readonly url: string; readonly branch?: string; readonly login?: string }
+
+/** Checks out the latest commit into `folder`. The login is passed to git in the environment, not as an argument. */
+export async function clone({ url, branch, login }: Repository, folder: string, signal: AbortSignal): Promise<Result> {
+  const { end, stderr, timedOut } = await runChild({
+    command: 'git',
+    args: ['clone', '--quiet', '--depth=1', ...(branch === undefined ? [] : [`--branch=${branch}`]), '--', url, folder],
+    env: {
+      GIT_TERMINAL_PROMPT: '0',
+      GIT_LFS_SKIP_SMUDGE: '1',
+      GIT_CONFIG_COUNT: login === undefined ? '0' : '2',
+      GIT_CONFIG_KEY_0: 'http.extraHeader',
+      GIT_CONFIG_VALUE_0: `Authorization: Basic ${Buffer.from(login ?? '').toString('base64')}`,
+      // Redirects are disabled because git would send the header to the redirect target too.
+      GIT_CONFIG_KEY_1: 'http.followRedirects',
+      GIT_CONFIG_VALUE_1: 'false',
+    },
+    timeoutMs: TIMEOUT_MS,
+    maxOutputBytes: 2_000,
+    signal,
+  })
+  if (end.kind === 'exited' && end.exitCode === 0) return { ok: true }
+  if (end.kind === 'not-started') return { ok: false, sentence: `git cannot be run (${end.code}). Is it installed?` }
+  const said = stderr.includes('could not read Username')
+    ? 'the login is missing or wrong'
+    : /^fatal: (.*)/m.exec(stderr)?.[1]
+  const why = timedOut ? `it took longer than ${durationText(TIMEOUT_MS)}` : (said ?? 'git failed')
+  return { ok: false, sentence: `It cannot be cloned: ${why}.` }
+}

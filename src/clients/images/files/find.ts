@@ -1,0 +1,255 @@
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { basename, dirname, join, relative, resolve } from 'node:path'
+import { decodeText } from '../../../config/saved-text.ts'
+import type { Remark } from '../../../core/images/types.ts'
+import { readFileBounded } from '../../../io/process/read-within.ts'
+import { joinReference, splitReference } from '../reference.ts'
+import { imagesInCompose } from './compose.ts'
+import { imagesInDockerfile } from './dockerfile.ts'
+import { type Mentions, mentionsIn } from './mentions.ts'
+import { type ImageUse, useOf } from './use.ts'
+import { imagesInYaml, KUSTOMIZATION, type YamlImages } from './yaml.ts'
+
+/** A file or folder to search, with the name to show in messages. */
+export type ImageSource = { readonly path: string; readonly name: string }
+export type FoundImage = ImageUse & { readonly file: string }
+
+export const MAX_FILE_BYTES = 8 * 1024 * 1024
+const YAML = /\.ya?ml$/i
+const DOCKERFILE = /^(?:Docker|Container)file(?:[-._].+)?$|(?:^|\.)(?:[Dd]ocker|[Cc]ontainer)file$/
+const NOT_A_DOCKERFILE = /\.(?:dockerignore|md|ya?ml)$/
+const NOT_SEARCHED = new Set(['.git', '.cache', '.terraform', '.venv', 'node_modules'])
+
+/** Matches files that may mention images but are only scanned for words, not parsed. */
+const SCANNED_FILE =
+  /\.(?:json|jsonc|jsonnet|libsonnet|cue|toml|tf|tfvars|hcl|nomad|nix|sh|bash|mk|env|container|image|service|j2|jinja2?|tpl|tmpl|gotmpl|template|bu)$|^\.env|^(?:Make|Jenkins|Tilt|Earth|[Jj]ust)file$/
+/** Matches the `image:` templates that pull exactly the image named in the chart's values. */
+const PLAIN_TEMPLATE =
+  /^(?:\{\{\.Values[\w.]*\.registry\}\}\/)?\{\{\.Values[\w.]*\.(?:repository|image)\}\}(?::\{\{(?:default\.Chart\.AppVersion)?\.Values[\w.]*\.(?:tag|imageTag)(?:\|default\.Chart\.AppVersion)?\}\})?$|^\w[^{]*$/
+
+type File = ImageSource & YamlImages
+
+/** Returns every image reference in the sources. Symbolic links inside them are not followed. */
+export function findImages(
+  sources: readonly ImageSource[],
+  isIgnored: (name: string) => boolean,
+): { found: FoundImage[]; unread: Remark[] } {
+  const files = new Map<string, File>()
+  const mentions = new Map<string, Mentions>()
+  const unread: Remark[] = []
+  const roots = sources.flatMap(({ path }) => {
+    if (!existsSync(path)) return []
+    return realpathSync(statSync(path).isDirectory() ? path : dirname(path))
+  })
+  // Files outside the sources are never read, because a link or path in a clone could point to the watchdog's secrets.
+  const beside = (path: string) => {
+    if (!existsSync(path) || !statSync(path).isFile()) return ''
+    const real = realpathSync(path)
+    return roots.some((root) => !/^\.\.(?:\/|$)/.test(relative(root, real))) ? textOf(real) : ''
+  }
+  const attempt = (name: string, work: () => void) => {
+    try {
+      work()
+    } catch (error) {
+      const { code = 'nested too deeply' } = error as NodeJS.ErrnoException
+      if (!(error instanceof RangeError) && !Object.hasOwn(error as Error, 'code')) throw error
+      const why =
+        code === 'EFBIG' ? `It is larger than ${MAX_FILE_BYTES / 1024 ** 2} MiB.` : `It cannot be read (${code}).`
+      unread.push({ place: name, why })
+    }
+  }
+  const search = ({ path, name }: ImageSource, isTemplate: boolean, isNamed = false) =>
+    attempt(name, () => {
+      if (isIgnored(name)) return
+      const [stats, base] = [statSync(path), basename(path)]
+      if (stats.isDirectory()) {
+        const isOfChart = isTemplate || (base === 'templates' && existsSync(join(path, '../Chart.yaml')))
+        for (const entry of entriesOf(path)) search({ path: join(path, entry), name: join(name, entry) }, isOfChart)
+        return
+      }
+      const isParsed = !isTemplate && (isNamed || YAML.test(base) || KUSTOMIZATION.test(base) || isDockerfile(base))
+      if (!isParsed && stats.size > MAX_FILE_BYTES) {
+        files.set(path, { path, name, uses: [{ text: base, line: 1, skip: 'is too large to be searched' }] })
+        return
+      }
+      const text = isParsed ? textOf(path) : textIfReadable(path)
+      mentions.set(name, mentionsIn(text))
+      if (!isParsed) return
+      const read = isDockerfile(base)
+        ? { ok: true as const, uses: imagesInDockerfile(text) }
+        : readYaml(path, text, beside)
+      if (read.ok) files.set(path, { ...read, path, name })
+      else unread.push({ place: name, why: read.sentence })
+    })
+  for (const { path, name } of sources) search({ path: resolve(path), name }, false, true)
+  const projects = [...files].flatMap(([path, { compose }]) =>
+    compose?.services.length || compose?.includes.length ? [[path, compose] as const] : [],
+  )
+  const variablesAt = (path: string) => {
+    let text = ''
+    attempt(path, () => {
+      text = beside(path)
+    })
+    return text
+  }
+  for (const [path, uses] of imagesInCompose(new Map(projects), variablesAt)) {
+    const file = files.get(path)
+    if (file !== undefined) files.set(path, { ...file, uses: [...uses, ...file.uses] })
+  }
+  const found = markUncertain(applyKustomizations(files), files, mentions)
+  return { found: [...found, ...unrecognisedMentions(found, files, mentions)], unread }
+}
+
+/** Marks the references that another file may build, replace or expand with different variables. */
+function markUncertain(
+  found: FoundImage[],
+  files: ReadonlyMap<string, File>,
+  mentions: ReadonlyMap<string, Mentions>,
+): FoundImage[] {
+  const setters = new Map<string, string[]>()
+  const suppliers = new Map<string, string>()
+  for (const [file, { variables, supplied }] of mentions) {
+    for (const name of new Set(variables)) setters.set(name, [file, ...(setters.get(name) ?? []).slice(0, 1)])
+    for (const name of supplied) suppliers.set(name, file)
+  }
+  for (const { name: file, replaced = [] } of files.values()) for (const name of replaced) suppliers.set(name, file)
+  const built = new Set(found.filter(({ skip }) => skip === 'is built locally').map(({ text }) => text))
+  return found.map((use) => {
+    const supplier = suppliers.get(splitReference(use.text).name)
+    const doubts = [
+      use.doubt,
+      supplier && `${supplier} builds or replaces it`,
+      built.has(use.text) ? 'a Compose file builds it' : undefined,
+      ...(use.defaulted ?? []).map((name) => {
+        const setter = setters.get(name)?.find((file) => file !== use.file)
+        return setter && `${setter} sets ${name}`
+      }),
+    ]
+    return { ...use, doubt: doubts.find(Boolean) }
+  })
+}
+
+/** Returns the words that look like image references but were not recognised by any parser. */
+function unrecognisedMentions(
+  found: FoundImage[],
+  files: ReadonlyMap<string, File>,
+  mentions: ReadonlyMap<string, Mentions>,
+): FoundImage[] {
+  const checked = new Set(found.map(({ text }) => text))
+  const parsed = new Map([...files.values()].map((file) => [file.name, file]))
+  return [...mentions].flatMap(([file, { uses }]) => {
+    const { uses: own = [], kustomization } = parsed.get(file) ?? {}
+    const byLine = Map.groupBy(own, ({ line }) => line)
+    const overrides = new Set(kustomization?.overrides.flatMap(({ name, newName }) => [name, newName]))
+    const isKnown = ({ text, line }: ImageUse) =>
+      checked.has(text) ||
+      overrides.has(text) ||
+      byLine.get(line)?.some((use) => text.includes('$') || use.text.includes(text))
+    return uses.filter((use) => !isKnown(use)).map((use) => ({ ...use, file }))
+  })
+}
+
+function entriesOf(folder: string): string[] {
+  const entries = readdirSync(folder, { withFileTypes: true }).filter((entry) => {
+    if (entry.isFile())
+      return [YAML, KUSTOMIZATION, SCANNED_FILE].some((form) => form.test(entry.name)) || isDockerfile(entry.name)
+    return entry.isDirectory() && !NOT_SEARCHED.has(entry.name)
+  })
+  return entries.map(({ name }) => name).sort()
+}
+
+function isDockerfile(name: string): boolean {
+  return DOCKERFILE.test(name) && !NOT_A_DOCKERFILE.test(name)
+}
+
+function readYaml(path: string, text: string, read: (path: string) => string): ReturnType<typeof imagesInYaml> {
+  const name = basename(path)
+  if (!/image|container|services|docker:|^include:/im.test(text) && !KUSTOMIZATION.test(name))
+    return { ok: true, uses: [] }
+  const beside = (other: string) => read(join(dirname(path), other))
+  return imagesInYaml({ name, text, beside, chartDoubt: () => chartUncertainty(path, read) })
+}
+
+/**
+ * Returns why a chart may not pull the image that its values name. Templates are not rendered, so the values are
+ * trusted only if the templates use them unchanged.
+ */
+function chartUncertainty(path: string, read: (path: string) => string): string | undefined {
+  const folder = dirname(path)
+  if (!existsSync(join(folder, 'Chart.yaml'))) return undefined
+  if (existsSync(join(folder, '../../Chart.yaml'))) return 'the parent chart may replace it'
+  const others = entriesOf(folder).filter((name) => /values/i.test(name) && YAML.test(name) && name !== 'values.yaml')
+  const isDefault = basename(path) === 'values.yaml'
+  const replacing = others.find((name) => /\b(?:tag|repository|registry):/.test(read(join(folder, name))))
+  if (isDefault && replacing !== undefined) return `${replacing} may replace it`
+  if (!isDefault && /registry: *["']?\w/i.test(read(join(folder, 'values.yaml')))) return 'values.yaml names a registry'
+  const templates = join(folder, 'templates')
+  const names = existsSync(templates) ? readdirSync(templates, { recursive: true, encoding: 'utf8' }) : []
+  const images = names.flatMap((name) => [...read(join(templates, name)).matchAll(/\bimage:(.*)/g)])
+  const isPlain = images.every(([, image = '']) => PLAIN_TEMPLATE.test(image.replace(/[\s"']|\| *quote/g, '')))
+  return isPlain ? undefined : 'the templates of the chart may modify the reference'
+}
+
+/** Reads a file that is only scanned for words. An unreadable one, such as a private .env, does not fail the check. */
+function textIfReadable(path: string): string {
+  try {
+    return textOf(path)
+  } catch {
+    return ''
+  }
+}
+
+function textOf(path: string): string {
+  return decodeText(readFileBounded(path, MAX_FILE_BYTES)).replace(/\r\n?/g, '\n')
+}
+
+/** Applies Kustomize overlays and returns only the final references, because a base often names a placeholder image. */
+function applyKustomizations(files: ReadonlyMap<string, File>): FoundImage[] {
+  const resourcesOf = ({ path, kustomization }: File) =>
+    (kustomization?.resources ?? []).flatMap((resource) =>
+      ['', 'kustomization.yaml', 'kustomization.yml', 'Kustomization'].flatMap(
+        (name) => files.get(resolve(path, '..', resource, name)) ?? [],
+      ),
+    )
+  const patchesOf = ({ path, kustomization }: File) =>
+    (kustomization?.patches ?? []).flatMap((patch) => files.get(resolve(path, '..', patch)) ?? [])
+  // A component changes the resources of the kustomization that lists it.
+  const isImageComponent = ({ kustomization: each }: File) =>
+    each?.resources.length === 0 && (each.overrides.length > 0 || each.setsImages || each.patches.length > 0)
+  const built = new Map<File, FoundImage[]>()
+  const build = (file: File): FoundImage[] => {
+    const known = built.get(file)
+    if (known !== undefined) return known
+    // Caching an empty result first breaks cycles.
+    built.set(file, [])
+    const own = file.uses.map((use) => ({ ...use, file: file.name }))
+    const patches = patchesOf(file)
+    const isPatched =
+      file.kustomization?.setsImages ||
+      patches.some(({ path }) => /\bimage\b|newTag/.test(textIfReadable(path))) ||
+      resourcesOf(file).some(isImageComponent)
+    const doubt = `${file.name} may replace it`
+    const inherited = resourcesOf(file).flatMap((resource) =>
+      isPatched && !isImageComponent(resource) ? build(resource).map((use) => ({ ...use, doubt })) : build(resource),
+    )
+    built.set(file, applyImageOverrides([...new Set([...own, ...inherited, ...patches.flatMap(build)])], file))
+    return build(file)
+  }
+  const included = new Set([...files.values()].flatMap((file) => [...resourcesOf(file), ...patchesOf(file)]))
+  const tops = [...files.values()].filter((file) => !included.has(file)).flatMap(build)
+  const inCycles = [...included].flatMap((file) => (built.has(file) ? [] : build(file)))
+  return [...new Set([...tops, ...inCycles])]
+}
+
+function applyImageOverrides(found: FoundImage[], { name: file, kustomization }: File): FoundImage[] {
+  return (kustomization?.overrides ?? []).reduce((uses, { name, newName, newTag, digest, line }) => {
+    const change = (text: string) => {
+      const version = newTag || digest ? { tag: newTag, digest } : splitReference(text)
+      return { ...useOf(joinReference({ ...version, name: newName || name }), line), file }
+    }
+    const others = uses.filter(({ text }) => splitReference(text).name !== name)
+    const matching = new Set(uses.map(({ text }) => text).filter((text) => splitReference(text).name === name))
+    // An override that sets a version is checked even without a match, because it may apply to a remote base.
+    return [...others, ...(newTag || digest ? [name] : [...matching]).map(change)]
+  }, found)
+}

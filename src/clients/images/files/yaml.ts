@@ -1,0 +1,273 @@
+import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments, visit } from 'yaml'
+import type { Result } from '../../../core/result.ts'
+import { joinReference, splitReference } from '../reference.ts'
+import type { Compose } from './compose.ts'
+import { type ImageUse, useOf } from './use.ts'
+
+/** An entry of `images` in a kustomization, which rewrites the references with that name in the resources. */
+export type Override = Readonly<Record<'name' | 'newName' | 'newTag' | 'digest', string>> & { readonly line: number }
+export type Kustomization = {
+  readonly resources: readonly string[]
+  readonly overrides: readonly Override[]
+  /** Files that patch the resources. */
+  readonly patches: readonly string[]
+  /** Whether a patch or replacement in the file itself sets an image. */
+  readonly setsImages: boolean
+}
+
+export type YamlFile = {
+  readonly name: string
+  readonly text: string
+  /** Returns the text of another file in the same folder, or an empty string if it does not exist. */
+  readonly beside: (name: string) => string
+  /** Returns why the chart in the same folder may not pull the images that its values name. */
+  readonly chartDoubt: () => string | undefined
+}
+
+export const KUSTOMIZATION = /^kustomization\.ya?ml$|^Kustomization$/
+
+/** These keys hold user-defined keys or describe fields, so an `image` key below them is not an image reference. */
+const SKIPPED_KEYS = new Set([
+  'metadata',
+  'labels',
+  'annotations',
+  'podLabels',
+  'podAnnotations',
+  'selector',
+  'nodeSelector',
+  'env',
+  'data',
+  'stringData',
+  'openAPIV3Schema',
+  'status',
+])
+const MAX_MERGE_DEPTH = 4
+
+export type YamlImages = {
+  readonly uses: readonly ImageUse[]
+  readonly kustomization?: Kustomization
+  readonly compose?: Compose
+  /** Names of images that Flux or Argo CD replaces. */
+  readonly replaced?: readonly string[]
+}
+
+/**
+ * Returns the images in Kubernetes objects, Compose files, Helm values and GitHub workflows. In other YAML files,
+ * `image` is assumed to be a picture.
+ */
+export function imagesInYaml(file: YamlFile): Result<YamlImages> {
+  const read = documentsOf(file.text)
+  if (!read.ok) {
+    if (!/(?<!\$)\{[{%]/.test(file.text)) return read
+    return { ok: true, uses: [{ text: file.name, line: 1, skip: 'is a template' }] }
+  }
+  const [first] = read.documents
+  if (first !== undefined && KUSTOMIZATION.test(file.name))
+    return { ok: true, uses: [], kustomization: kustomizationOf(first, file.text) }
+  const uses = read.documents.flatMap((root) => {
+    if (root.at('apiVersion').text && root.at('kind').text) {
+      const isCustom = root.at('apiVersion').text.includes('.')
+      return imagesInValues(root, { isChart: false, isCustom })
+    }
+    if (/values/i.test(file.name)) return imagesInValues(root, chartOf(root, file))
+    return imagesInWorkflow(root)
+  })
+  const isCompose = first !== undefined && !first.at('kind').text && !/values/i.test(file.name)
+  const replaced = read.documents
+    .flatMap((root) => [root.at('spec'), root.at('spec').at('source').at('kustomize')])
+    .flatMap((each) => each.at('images').values())
+    .map((each) => splitReference(each.at('name').text || each.text.replace(/=.*/, '')).name)
+  return { ok: true, uses, replaced, compose: isCompose ? composeOf(first) : undefined }
+}
+
+function composeOf(root: Value): Compose {
+  const texts = (value: Value) => [value, ...value.values()].map(({ text }) => text).filter(Boolean)
+  const services = root
+    .at('services')
+    .entries()
+    .map(([name, service]) => {
+      const [image, base] = [service.at('image'), service.at('extends')]
+      const isLocal = service.at('build').exists || ['never', 'build'].includes(service.at('pull_policy').text)
+      const extended = { file: base.at('file').text, service: base.text || base.at('service').text }
+      return { name, image: image.text, line: image.line, isLocal, base: base.exists ? extended : undefined }
+    })
+  const includes = root
+    .at('include')
+    .values()
+    .flatMap((each) => {
+      const folder = each.at('project_directory').text
+      const envFiles = [...(folder ? [`${folder}/.env`] : []), ...texts(each.at('env_file'))]
+      return (each.text ? [each.text] : texts(each.at('path'))).map((path) => ({ path, envFiles }))
+    })
+  return { services, includes }
+}
+
+function imagesInWorkflow(root: Value): ImageUse[] {
+  const [jobs, action] = [root.at('jobs').values(), root.at('runs')]
+  const containers = jobs.flatMap((job) => [job.at('container'), ...job.at('services').values()])
+  const steps = [...jobs, action].flatMap((each) => each.at('steps').values())
+  return [
+    ...containers.flatMap((each) => [each, each.at('image')]).filter(({ text }) => text),
+    ...[action.at('image'), ...steps.map((step) => step.at('uses'))].filter(({ text }) => text.startsWith('docker://')),
+  ].map(({ text, line }) => useOf(text.replace('docker://', ''), line))
+}
+
+/**
+ * The defaults for incomplete references. In Helm values the chart supplies a missing tag; elsewhere it is `latest`.
+ */
+type Defaults = {
+  readonly isChart: boolean
+  readonly tag?: string
+  readonly registry?: string
+  readonly isCustom?: boolean
+  readonly doubt?: string
+}
+
+function chartOf(values: Value, { name, beside, chartDoubt }: YamlFile): Defaults {
+  const chart = documentsOf(beside('Chart.yaml'))
+  const version = chart.ok ? chart.documents[0]?.at('appVersion').text : undefined
+  // Other values files inherit omitted settings from values.yaml.
+  const tag = /^values\.ya?ml$/.test(name) ? version : undefined
+  const global = values.at('global')
+  const hasRegistry = global.at('image').at('registry').text || global.at('registry').text || global.at('hub').text
+  const doubt = chartDoubt() ?? (hasRegistry ? 'the chart has a global registry' : undefined)
+  return { isChart: true, tag, registry: global.at('imageRegistry').text, doubt }
+}
+
+/**
+ * Searches a whole object for images, because operators, Flux and Argo CD keep images and Helm values in custom fields.
+ */
+function imagesInValues(holder: Value, outer: Defaults, isList = false): ImageUse[] {
+  const defaults = holder.at('enabled').isFalse ? { ...outer, doubt: 'its part of the chart is not enabled' } : outer
+  return holder.entries().flatMap(([key, value]) => {
+    if (SKIPPED_KEYS.has(key)) return []
+    if (key === 'image' && value.text) return [imageFromParts(value, holder, defaults)]
+    const [repository, tag] = [value.at('repository'), value.at('tag')]
+    if ((isList || /image$/i.test(key)) && repository.text)
+      return [imageFromParts(repository, value, { ...defaults, isChart: true })]
+    if (/image$/i.test(key) && tag.text && !value.at('image').text)
+      return [useOf(`The tag ${tag.text}`, tag.line, 'belongs to an image that the chart names')]
+    // An alias is skipped because its anchor is searched. The chart's version applies only to its main image.
+    const isChart = defaults.isChart || key.startsWith('values')
+    const isCustom = defaults.isCustom && !/containers$/i.test(key)
+    return value.isAlias
+      ? []
+      : imagesInValues(value, { ...defaults, tag: undefined, isChart, isCustom }, key === 'images')
+  })
+}
+
+function imageFromParts(named: Value, parts: Value, defaults: Defaults): ImageUse {
+  if (parts.at('imagePullPolicy').text === 'Never') return useOf(named.text, named.line, 'is never pulled')
+  // Policies such as Kyverno's use the same key for patterns that match images.
+  if (/[*?]|^!/.test(named.text)) return useOf(named.text, named.line, 'is a pattern')
+  const written = splitReference(named.text)
+  if (!defaults.isChart) {
+    const isPartial = defaults.isCustom && !written.tag && !written.digest
+    const doubt = isPartial ? 'an operator may complete it, or it is not a container image' : defaults.doubt
+    return { ...useOf(named.text, named.line), doubt }
+  }
+  const registry = parts.at('registry').text && (defaults.registry || parts.at('registry').text)
+  const digest = written.digest || parts.at('digest').text
+  const tag = written.tag || parts.at('tag').text || parts.at('imageTag').text || (digest ? '' : defaults.tag)
+  const text = joinReference({ name: registry ? `${registry}/${written.name}` : written.name, tag, digest })
+  const isElsewhere = defaults.registry && !registry
+  const doubt = defaults.doubt ?? (isElsewhere ? 'the chart has a global registry' : undefined)
+  return { ...useOf(text, named.line, tag || digest ? undefined : 'gets its tag from the chart'), doubt }
+}
+
+function kustomizationOf(root: Value, text: string): Kustomization {
+  const listed = (...keys: string[]) =>
+    keys
+      .flatMap((key) => root.at(key).values())
+      .map((each) => each.text || each.at('path').text)
+      .filter(Boolean)
+  return {
+    resources: listed('resources', 'bases', 'components'),
+    patches: listed('patches', 'patchesStrategicMerge', 'patchesJson6902', 'replacements', 'transformers'),
+    setsImages: /\bimage["']?:|[/.]image\b(?![-/.:])/.test(text),
+    overrides: root
+      .at('images')
+      .values()
+      .map((each) => ({
+        name: each.at('name').text,
+        newName: each.at('newName').text,
+        newTag: each.at('newTag').text,
+        digest: each.at('digest').text,
+        line: each.line,
+      })),
+  }
+}
+
+function documentsOf(text: string): Result<{ documents: Value[] }> {
+  const lines = new LineCounter()
+  // `failsafe` keeps the tag 1.10 from becoming 1.1. The check for duplicate keys is quadratic.
+  const documents = parseAllDocuments(text, {
+    schema: 'failsafe',
+    uniqueKeys: false,
+    prettyErrors: false,
+    lineCounter: lines,
+  })
+  const [error] = documents.flatMap(({ errors }) => errors)
+  // The library's error message is not used, because it may quote secrets from the file.
+  if (error !== undefined) return { ok: false, sentence: `Line ${lines.linePos(error.pos[0]).line} is not valid YAML.` }
+  const [anchors, targets] = [new Map<string, unknown>(), new Map<unknown, unknown>()]
+  for (const document of documents) {
+    visit(document, {
+      Alias: (_, alias) => void targets.set(alias, anchors.get(alias.source)),
+      Value: (_, node) => void (node.anchor && anchors.set(node.anchor, node)),
+    })
+  }
+  return { ok: true, documents: documents.map(({ contents }) => new Value(contents, { lines, targets })) }
+}
+
+type Parsed = { readonly lines: LineCounter; readonly targets: ReadonlyMap<unknown, unknown> }
+
+/** A YAML value of any type, with its line number. A missing value behaves like an empty one. */
+class Value {
+  readonly #node: unknown
+  readonly #parsed: Parsed
+  readonly isAlias: boolean
+
+  constructor(node: unknown, parsed: Parsed) {
+    this.isAlias = isAlias(node)
+    this.#node = this.isAlias ? parsed.targets.get(node) : node
+    this.#parsed = parsed
+  }
+
+  get exists(): boolean {
+    return isNode(this.#node)
+  }
+
+  get text(): string {
+    const text = isScalar(this.#node) ? String(this.#node.value ?? '').trim() : ''
+    return ['null', '~', 'true', 'false'].includes(text) ? '' : text
+  }
+
+  get isFalse(): boolean {
+    return isScalar(this.#node) && this.#node.value === 'false'
+  }
+
+  get line(): number {
+    return this.#parsed.lines.linePos((isNode(this.#node) && this.#node.range?.[0]) || 0).line
+  }
+
+  /** Returns the entries of a map, or the items of a list with empty keys. */
+  entries(): [key: string, value: Value][] {
+    const inner = (node: unknown) => new Value(node, this.#parsed)
+    if (isMap(this.#node)) return this.#node.items.map(({ key, value }) => [inner(key).text, inner(value)])
+    return isSeq(this.#node) ? this.#node.items.map((item) => ['', inner(item)]) : []
+  }
+
+  values(): Value[] {
+    return this.entries().map(([, value]) => value)
+  }
+
+  /** Looks up a key in this map and in the maps that `<<` merges into it. */
+  at(key: string, depth = 0): Value {
+    const own = new Value(isMap(this.#node) ? this.#node.get(key, true) : undefined, this.#parsed)
+    if (own.exists || key === '<<' || depth === MAX_MERGE_DEPTH || !isMap(this.#node)) return own
+    const merged = this.at('<<')
+    const maps = isSeq(merged.#node) ? merged.values() : [merged]
+    return maps.map((map) => map.at(key, depth + 1)).find(({ exists }) => exists) ?? own
+  }
+}

@@ -1,0 +1,229 @@
+import { createHash } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { parseJsonObject } from '../../core/json.ts'
+import { durationText } from '../../core/phrase.ts'
+import type { Failure, Result } from '../../core/result.ts'
+import { type HttpResponse, httpCall } from '../../io/http-client/call.ts'
+import type { Pinning } from '../../io/tls/pinning.ts'
+import { DIGEST, DOCKER_HUB } from './reference.ts'
+
+// The settings for a registry that implements the OCI distribution API and token authentication
+// (distribution.github.io/distribution/spec/auth). The client was tested with registry 2.8.
+
+export type RegistryAccess = {
+  readonly registry: string
+  /** The base URL, if it differs from `https://` followed by the registry's name. */
+  readonly url?: string
+  readonly tls?: Pinning
+  /** The credentials in the form `USER:PASSWORD`. */
+  readonly login?: string
+}
+
+/** A registry responds with 404 if the manifest's type is not in the Accept header. */
+const MANIFEST_TYPES = [
+  'application/vnd.oci.image.index.v1+json',
+  'application/vnd.docker.distribution.manifest.list.v2+json',
+  'application/vnd.oci.image.manifest.v1+json',
+  'application/vnd.docker.distribution.manifest.v2+json',
+].join(', ')
+const LOOPBACK = /^(?:localhost|127(?:\.\d+){3}|\[::1\])(?::\d+)?$/
+const TIMEOUT_MS = 20_000
+const MAX_RESPONSE_BYTES = 4 * 1024 * 1024
+const MAX_REQUESTS_PER_LOOKUP = 6
+const MAX_FAILURES_IN_A_ROW = 3
+export const MAX_RETRY_WAIT_MS = 10_000
+export const MAX_TAG_PAGES = 200
+/** Some rate limits are very short. For example, public.ecr.aws allows one anonymous pull per second. */
+const RETRY_WITHOUT_HINT_MS = 2_000
+const PAUSE_WITHOUT_HINT_MS = 3_600_000
+
+type RegistryResponse = HttpResponse | Failure
+type RegistryRequest = { readonly method: 'GET' | 'HEAD'; readonly url: URL; readonly repository: string }
+
+/** A client for one registry during one check. Calls must not overlap. A failure means "unknown", never "missing". */
+export class Registry {
+  readonly #access: RegistryAccess
+  readonly #authorizations = new Map<string, string>()
+  #origin: string
+  /** The failure that stopped all further requests to this registry. */
+  #fatalFailure: Failure | undefined
+  #failuresInARow = 0
+  /** The wall-clock time until which a rate limit suspends requests. */
+  pausedUntilMs: number
+
+  private constructor(access: RegistryAccess, pausedUntilMs: number) {
+    const { registry, url = `https://${registry === DOCKER_HUB ? 'registry-1.docker.io' : registry}` } = access
+    this.#access = access
+    this.#origin = new URL(url).origin
+    this.pausedUntilMs = pausedUntilMs
+  }
+
+  /**
+   * Verifies that the server is a registry, so that a 404 from a misconfigured proxy is not read as a missing image.
+   */
+  static async open(access: RegistryAccess, pausedUntilMs = 0): Promise<Registry> {
+    const registry = new Registry(access, pausedUntilMs)
+    const greet = () => registry.#call('GET', registry.#url(''))
+    let answer = await greet()
+    if (!answer.ok && access.url === undefined && access.tls === undefined && LOOPBACK.test(access.registry)) {
+      registry.#origin = `http://${access.registry}`
+      answer = await greet()
+    }
+    if (!answer.ok) registry.#fatalFailure = answer
+    else if (answer.status === 404) registry.#fatalFailure = registry.#failure('is not a registry: /v2/ is not found')
+    return registry
+  }
+
+  /** Looks up a manifest with a HEAD request, which Docker Hub does not count as a pull. */
+  async manifest(repository: string, version: string): Promise<Result<{ exists: boolean; digest?: string }>> {
+    const answer = await this.#request({
+      method: 'HEAD',
+      url: this.#url(`${repository}/manifests/${version}`),
+      repository,
+    })
+    if (!answer.ok) return answer
+    if (answer.status === 404) return { ok: true, exists: false }
+    if (answer.status !== 200) return this.#refusal(answer)
+    if (header(answer, 'content-type').includes('html')) return this.#failure('responded with a web page')
+    const digest = header(answer, 'docker-content-digest')
+    return { ok: true, exists: true, digest: DIGEST.test(digest) ? digest : undefined }
+  }
+
+  /** Computes the digest of a tag for registries that do not send it in a header. This counts as a pull. */
+  async pullDigest(repository: string, tag: string): Promise<Result<{ digest: string }>> {
+    const answer = await this.#request({ method: 'GET', url: this.#url(`${repository}/manifests/${tag}`), repository })
+    if (!answer.ok) return answer
+    if (answer.status !== 200) return this.#refusal(answer)
+    return { ok: true, digest: `sha256:${createHash('sha256').update(answer.text).digest('hex')}` }
+  }
+
+  async tags(repository: string): Promise<Result<{ tags: readonly string[] }>> {
+    const pages: string[][] = []
+    let url: URL | null = this.#url(`${repository}/tags/list?n=1000`)
+    while (url !== null) {
+      if (pages.length === MAX_TAG_PAGES) return this.#failure(`lists more than ${MAX_TAG_PAGES} pages of tags`)
+      const answer = await this.#request({ method: 'GET', url, repository })
+      if (!answer.ok) return answer
+      if (answer.status !== 200) return this.#refusal(answer)
+      const tags = parseJsonObject(answer.text)?.tags
+      if (tags !== null && !Array.isArray(tags)) return this.#failure('sent a list of tags that cannot be read')
+      pages.push((tags ?? []).filter((tag) => typeof tag === 'string'))
+      const next = /<([^>]+)>\s*;\s*rel="?next/.exec(header(answer, 'link'))?.[1]
+      url = next === undefined ? null : URL.parse(next, url.href)
+    }
+    return { ok: true, tags: pages.flat() }
+  }
+
+  /** Returns the URL of a page that lists the repository's tags. */
+  link(repository: string): string {
+    const { registry } = this.#access
+    if (registry === DOCKER_HUB)
+      return `https://hub.docker.com/${`r/${repository}`.replace(/^r\/library\//, '_/')}/tags`
+    if (registry === 'quay.io') return `https://quay.io/repository/${repository}?tab=tags`
+    if (registry === 'ghcr.io') return `https://ghcr.io/${repository}`
+    return this.#url(`${repository}/tags/list`).href
+  }
+
+  /** Sends a request, logs in if challenged, follows redirects and waits out short rate limits. */
+  async #request({ method, url: first, repository }: RegistryRequest): Promise<RegistryResponse> {
+    let url = first
+    const renewed = new Set<string>()
+    for (let calls = 1; ; calls += 1) {
+      const key = `${url.origin} ${repository}`
+      const answer = await this.#call(method, url, this.#authorizations.get(key))
+      if (!answer.ok || calls === MAX_REQUESTS_PER_LOOKUP) return answer
+      const location = Math.floor(answer.status / 100) === 3 && URL.parse(header(answer, 'location'), url.href)
+      if (location) url = location
+      else if (answer.status === 401 && !renewed.has(key)) {
+        renewed.add(key)
+        const login = await this.#logIn(answer, url, repository)
+        if (!login.ok) return login
+        this.#authorizations.set(key, login.authorization)
+      } else return answer
+    }
+  }
+
+  /**
+   * Responds to an authentication challenge. After a redirect to another registry, it requests an anonymous token so
+   * that the credentials do not leak.
+   */
+  async #logIn(refusal: HttpResponse, { origin }: URL, repository: string): Promise<Result<{ authorization: string }>> {
+    const login = origin === this.#origin ? this.#access.login : undefined
+    const basic = login === undefined ? undefined : `Basic ${Buffer.from(login).toString('base64')}`
+    const challenge = header(refusal, 'www-authenticate')
+    const field = (name: string) =>
+      new RegExp(`\\b${name}=(?:"([^"]*)"|([^,\\s]*))`, 'i').exec(challenge)?.slice(1).join('')
+    const realm = /^bearer /i.test(challenge) ? URL.parse(field('realm') ?? '') : null
+    if (realm === null) return basic === undefined ? this.#refusal(refusal) : { ok: true, authorization: basic }
+    if (realm.protocol !== 'https:' && this.#origin.startsWith('https:'))
+      return this.#failure('asked for a login without TLS, so no credentials were sent')
+    realm.searchParams.set('service', field('service') ?? '')
+    realm.searchParams.set('scope', field('scope') ?? `repository:${repository}:pull`)
+    const answer = await this.#call('GET', realm, basic)
+    if (!answer.ok) return answer
+    // Trying a wrong password for each image would lock the account.
+    if (answer.status === 401 && basic !== undefined) this.#fatalFailure = this.#refusal(answer)
+    if (answer.status !== 200) return this.#refusal(answer)
+    const body = parseJsonObject(answer.text)
+    const token = body?.token || body?.access_token
+    return typeof token === 'string' ? { ok: true, authorization: `Bearer ${token}` } : this.#failure('sent no token')
+  }
+
+  async #call(
+    method: RegistryRequest['method'],
+    url: URL,
+    authorization?: string,
+    isRetry = false,
+  ): Promise<RegistryResponse> {
+    if (this.#fatalFailure !== undefined) return this.#fatalFailure
+    if (this.pausedUntilMs > Date.now()) return this.#paused()
+    const answer = await httpCall({
+      method,
+      url: url.href,
+      headers: {
+        accept: url.pathname.includes('/manifests/') ? MANIFEST_TYPES : 'application/json',
+        'user-agent': 'proxmox-watchdog',
+        ...(authorization === undefined ? {} : { authorization }),
+      },
+      tls: url.hostname === new URL(this.#origin).hostname ? this.#access.tls : undefined,
+      timeoutMs: TIMEOUT_MS,
+      maxAnswerBytes: MAX_RESPONSE_BYTES,
+    })
+    this.#failuresInARow = answer.ok ? 0 : this.#failuresInARow + 1
+    if (!answer.ok) {
+      const failure = this.#failure(`cannot be queried: ${answer.sentence}`)
+      if (this.#failuresInARow === MAX_FAILURES_IN_A_ROW) this.#fatalFailure = failure
+      return failure
+    }
+    if (answer.status !== 429) return answer
+    const waitMs = answer.retryAfterMs ?? (isRetry ? PAUSE_WITHOUT_HINT_MS : RETRY_WITHOUT_HINT_MS)
+    if (waitMs <= MAX_RETRY_WAIT_MS && !isRetry)
+      return sleep(waitMs).then(() => this.#call(method, url, authorization, true))
+    this.pausedUntilMs = Date.now() + Math.max(waitMs, MAX_RETRY_WAIT_MS)
+    return this.#paused()
+  }
+
+  #paused(): Failure {
+    return this.#failure(
+      `is rate-limiting requests and will not be queried again for ${durationText(this.pausedUntilMs - Date.now())}`,
+    )
+  }
+
+  #refusal({ status }: HttpResponse): Failure {
+    if (status !== 401 && status !== 403) return this.#failure(`returned HTTP ${status}`)
+    const cause = this.#access.login === undefined ? 'it needs a login' : 'the login is wrong or lacks read access'
+    return this.#failure(`denies access: the repository does not exist, or ${cause}`)
+  }
+
+  #failure(what: string): Failure {
+    return { ok: false, sentence: `${this.#access.registry} ${what}.` }
+  }
+
+  #url(path: string): URL {
+    return new URL(`/v2/${path}`, this.#origin)
+  }
+}
+
+function header({ headers }: HttpResponse, name: string): string {
+  return String(headers[name] ?? '')
+}

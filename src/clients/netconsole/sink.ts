@@ -1,0 +1,172 @@
+import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
+import { isIPv6 } from 'node:net'
+import type { CodedFailure, Result } from '../../core/result.ts'
+import { readDatagram } from './datagram.ts'
+import { FragmentAssembler } from './fragments.ts'
+import { HostLines } from './host-lines.ts'
+import { type Lookup, Senders, systemLookup } from './senders.ts'
+import type { KnownHost, NetconsoleLine, NetconsoleSettings, NetconsoleStats } from './settings.ts'
+
+export type NetconsoleParts = {
+  /** Returns the wall-clock time in milliseconds. */
+  readonly wallMs: () => number
+  /** Called once for each line. It must not throw. */
+  readonly onLine?: (host: string, line: NetconsoleLine) => void
+  /** Called if the socket fails after it was opened. No more messages are received after that. */
+  readonly onFailure?: (sentence: string) => void
+  readonly lookup?: Lookup
+}
+
+export type NetconsoleOpening = Result<{ sink: NetconsoleSink }, CodedFailure>
+
+const RESOLVE_EVERY_MS = 300_000
+/** How often to flush messages that are missing a fragment. */
+const FLUSH_INTERVAL_MS = 1_000
+/** The buffer is large so that the burst from a kernel panic is not lost while the event loop is busy. */
+const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024
+const MAX_UNKNOWN_SENDERS = 8
+
+/** Starts listening for kernel messages. It never throws, and returns a failure if the socket cannot be opened. */
+export function openNetconsole(settings: NetconsoleSettings, parts: NetconsoleParts): Promise<NetconsoleOpening> {
+  const { listen, port } = settings
+  const socket = createSocket(isIPv6(listen) ? 'udp6' : 'udp4')
+  return new Promise((resolve) => {
+    const fail = (error: Error & { readonly code?: string }) => {
+      socket.close()
+      const code = error.code ?? 'unknown'
+      resolve({
+        ok: false,
+        code,
+        sentence: `netconsole cannot listen on ${listen}, UDP port ${port}: ${describeBindError(code)}.`,
+      })
+    }
+    socket.once('error', fail)
+    socket.bind({ address: listen, port, exclusive: true }, () => {
+      socket.off('error', fail)
+      resolve({ ok: true, sink: new NetconsoleSink(socket, settings, parts) })
+    })
+  })
+}
+
+function describeBindError(code: string): string {
+  switch (code) {
+    case 'EADDRINUSE':
+      return 'the port is already in use'
+    case 'EADDRNOTAVAIL':
+      return 'this machine has no such address'
+    case 'EACCES':
+      return 'permission denied (ports below 1024 are privileged)'
+    default:
+      return code
+  }
+}
+
+type HostBuffers = { readonly lines: HostLines; readonly fragments: FragmentAssembler }
+
+/**
+ * Receives plain and extended netconsole messages from known hosts and keeps the most recent lines of each. UDP senders
+ * can be spoofed, so the lines are only informational and never trigger a power operation.
+ */
+export class NetconsoleSink {
+  readonly #socket: Socket
+  readonly #parts: NetconsoleParts
+  readonly #senders: Senders
+  readonly #buffersByHost = new Map<string, HostBuffers>()
+  readonly #resolveTimer: NodeJS.Timeout
+  #flushTimer: NodeJS.Timeout | undefined
+  #unknown = 0
+  #unknownSenders: string[] = []
+  #closed = false
+
+  constructor(socket: Socket, { hosts }: NetconsoleSettings, parts: NetconsoleParts) {
+    this.#socket = socket
+    this.#parts = parts
+    this.#senders = new Senders(hosts, parts.lookup ?? systemLookup)
+    socket.on('message', (bytes, sender) => this.#onDatagram(bytes, sender))
+    socket.on('error', (error) => this.#failed(error))
+    try {
+      socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES)
+    } catch {
+      // The system allows only a smaller buffer, which has to do.
+    }
+    this.#resolveTimer = setInterval(() => void this.#senders.resolve(), RESOLVE_EVERY_MS)
+    void this.#senders.resolve()
+  }
+
+  /** The UDP port that the socket is bound to, or 0 after it is closed. */
+  get port(): number {
+    return this.#closed ? 0 : this.#socket.address().port
+  }
+
+  /** Replaces the list of hosts after a configuration change. */
+  use(hosts: readonly KnownHost[]): Promise<void> {
+    this.#senders.use(hosts)
+    const names = new Set(hosts.map(({ name }) => name))
+    for (const name of this.#buffersByHost.keys()) if (!names.has(name)) this.#buffersByHost.delete(name)
+    return this.#senders.resolve()
+  }
+
+  /** Returns the buffered lines of a host since the given time, oldest first. */
+  lines(host: string, sinceMs: number): readonly NetconsoleLine[] {
+    return this.#buffersByHost.get(host)?.lines.since(sinceMs) ?? []
+  }
+
+  stats(): NetconsoleStats {
+    const hosts = Object.fromEntries([...this.#buffersByHost].map(([host, { lines }]) => [host, lines.stats]))
+    return { hosts, unknown: this.#unknown, unknownSenders: this.#unknownSenders }
+  }
+
+  /** Stops listening. The socket and all timers are released when the promise resolves. */
+  close(): Promise<void> {
+    if (this.#closed) return Promise.resolve()
+    this.#closed = true
+    clearInterval(this.#resolveTimer)
+    clearTimeout(this.#flushTimer)
+    for (const [host, { fragments }] of this.#buffersByHost) this.#add(host, fragments.flush('all'))
+    return new Promise((resolve) => this.#socket.close(() => resolve()))
+  }
+
+  #onDatagram(bytes: Buffer, { address }: RemoteInfo): void {
+    const host = this.#senders.hostOf(address)
+    if (host === undefined) {
+      this.#unknown += 1
+      if (!this.#unknownSenders.includes(address)) {
+        this.#unknownSenders = [...this.#unknownSenders, address].slice(-MAX_UNKNOWN_SENDERS)
+      }
+      return
+    }
+    const datagram = readDatagram(bytes)
+    const { fragments } = this.#buffersFor(host)
+    this.#add(host, datagram.kind === 'plain' ? datagram.lines : fragments.take(datagram, performance.now()))
+    if (fragments.waiting > 0) this.#flushTimer ??= setTimeout(() => this.#flushExpired(), FLUSH_INTERVAL_MS)
+  }
+
+  #flushExpired(): void {
+    this.#flushTimer = undefined
+    for (const [host, { fragments }] of this.#buffersByHost) this.#add(host, fragments.flush(performance.now()))
+    const waits = [...this.#buffersByHost.values()].some(({ fragments }) => fragments.waiting > 0)
+    if (waits) this.#flushTimer = setTimeout(() => this.#flushExpired(), FLUSH_INTERVAL_MS)
+  }
+
+  #add(host: string, texts: readonly string[]): void {
+    const { lines } = this.#buffersFor(host)
+    const atMs = this.#parts.wallMs()
+    for (const text of texts) {
+      const line = { atMs, text }
+      if (lines.add(line, performance.now())) this.#parts.onLine?.(host, line)
+    }
+  }
+
+  #buffersFor(host: string): HostBuffers {
+    const known = this.#buffersByHost.get(host)
+    if (known !== undefined) return known
+    const speaker = { lines: new HostLines(), fragments: new FragmentAssembler() }
+    this.#buffersByHost.set(host, speaker)
+    return speaker
+  }
+
+  #failed(error: Error): void {
+    this.#parts.onFailure?.(`netconsole has stopped receiving: ${error.message}.`)
+    void this.close()
+  }
+}

@@ -1,0 +1,98 @@
+import type { Clock } from '../../ports/clock.ts'
+import type { UpsAnswer } from '../../ports/ups.ts'
+import { NutConnection } from './connection.ts'
+import type { NutOutcome } from './protocol.ts'
+import type { NutUnit } from './settings.ts'
+
+const TRACK_EVERY_MS = 500
+const TRACK_LIMIT_MS = 15_000
+
+/** Runs `ask` on a new connection and closes the connection afterwards. */
+async function withConnection<T>(
+  unit: NutUnit,
+  timeoutMs: number,
+  ask: (connection: NutConnection) => Promise<NutOutcome<T>>,
+): Promise<NutOutcome<T>> {
+  const opened = await NutConnection.open(unit, timeoutMs)
+  if (!opened.ok) return opened
+  const outcome = await ask(opened.value)
+  opened.value.close()
+  return outcome
+}
+
+export function listCommands(unit: NutUnit, timeoutMs: number): Promise<NutOutcome<readonly string[]>> {
+  return withConnection(unit, timeoutMs, async (connection) => {
+    const rows = await connection.list('CMD', unit.upsName)
+    return rows.ok ? { ok: true, value: rows.value.map(([, , name = '']) => name) } : rows
+  })
+}
+
+/**
+ * Runs an instant command and tracks it until the driver accepts it, because upsd only confirms that it forwarded it.
+ */
+export function runCommand(unit: NutUnit, command: string, clock: Clock, timeoutMs: number): Promise<UpsAnswer> {
+  return sendTracked(unit, ['INSTCMD', unit.upsName, command], command, clock, timeoutMs)
+}
+
+/** Sets a writable variable such as `battery.charge.low`, and tracks the change until the driver accepts it. */
+export function setVariable(
+  unit: NutUnit,
+  { variable, value }: { readonly variable: string; readonly value: string },
+  clock: Clock,
+  timeoutMs: number,
+): Promise<UpsAnswer> {
+  const words = ['SET', 'VAR', unit.upsName, variable, value]
+  return sendTracked(unit, words, `${variable} = ${value}`, clock, timeoutMs)
+}
+
+/**
+ * Sets forced shutdown as the primary, which shuts down every client of the UPS. Before 2.8, upsd calls that role
+ * MASTER.
+ */
+export async function forceShutdown(unit: NutUnit, timeoutMs: number): Promise<UpsAnswer> {
+  const outcome = await withConnection(unit, timeoutMs, async (connection) => {
+    const primary = await connection.ask('PRIMARY', unit.upsName)
+    const isOld = !primary.ok && primary.code === 'not-supported'
+    const granted = isOld ? await connection.ask('MASTER', unit.upsName) : primary
+    return granted.ok ? connection.ask('FSD', unit.upsName) : granted
+  })
+  if (!outcome.ok) return outcome
+  return {
+    ok: true,
+    code: 'done',
+    sentence: `Forced shutdown is set on ${unit.name}: all its clients will shut down now.`,
+  }
+}
+
+async function sendTracked(
+  unit: NutUnit,
+  words: readonly string[],
+  what: string,
+  clock: Clock,
+  timeoutMs: number,
+): Promise<UpsAnswer> {
+  const outcome = await withConnection(unit, timeoutMs, async (connection): Promise<NutOutcome<string>> => {
+    const isTracked = await connection.ask('SET', 'TRACKING', 'ON')
+    const sent = await connection.ask(...words)
+    if (!sent.ok) return sent
+    const id = isTracked.ok && sent.value[1] === 'TRACKING' ? sent.value[2] : undefined
+    return id === undefined ? { ok: true, value: 'SENT' } : pollTracking(connection, id, clock)
+  })
+  if (!outcome.ok) return outcome
+  if (outcome.value === 'SUCCESS') return { ok: true, code: 'done', sentence: `${unit.name} accepted ${what}.` }
+  if (outcome.value === 'SENT' || outcome.value === 'PENDING') {
+    return { ok: true, code: 'sent', sentence: `${what} was sent to ${unit.name}, which has not confirmed it yet.` }
+  }
+  return { ok: false, code: 'refused', sentence: `${unit.name} rejected ${what}: ${outcome.value}.` }
+}
+
+async function pollTracking(connection: NutConnection, id: string, clock: Clock): Promise<NutOutcome<string>> {
+  const until = clock.now().monoMs + TRACK_LIMIT_MS
+  for (;;) {
+    const reported = await connection.ask('GET', 'TRACKING', id)
+    if (!reported.ok) return reported
+    const state = reported.value.join(' ')
+    if (state !== 'PENDING' || clock.now().monoMs >= until) return { ok: true, value: state }
+    await clock.sleep(TRACK_EVERY_MS)
+  }
+}

@@ -1,0 +1,207 @@
+import { once } from 'node:events'
+import { connect, type Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
+import { failure } from '../../core/result.ts'
+import { loadPin } from '../../io/tls/pinning.ts'
+import { errorOf, LineSplitter, lineOf, type NutOutcome, splitWords } from './protocol.ts'
+import { type NutUnit, serverOf } from './settings.ts'
+
+const MAX_ROWS = 10_000
+
+type PendingRequest = {
+  readonly isList: boolean
+  readonly rows: (readonly string[])[]
+  readonly end: (outcome: NutOutcome<readonly (readonly string[])[]>) => void
+}
+
+/** A connection to upsd. Commands are sent one at a time, each with a deadline. Its methods never throw. */
+export class NutConnection {
+  readonly server: string
+  readonly #timeoutMs: number
+  readonly #tcp: Socket
+  readonly #signal: AbortSignal | undefined
+  readonly #abort = () => this.close()
+  #socket: Socket
+  #lines = new LineSplitter()
+  #waiting: PendingRequest | undefined
+  #queue: Promise<unknown> = Promise.resolve()
+  #ended: NutOutcome<never> | undefined
+
+  private constructor(socket: Socket, server: string, timeoutMs: number, signal?: AbortSignal) {
+    this.#tcp = socket
+    this.#signal = signal
+    signal?.addEventListener('abort', this.#abort)
+    this.#socket = socket
+    this.server = server
+    this.#timeoutMs = timeoutMs
+    this.#listen(socket)
+  }
+
+  /**
+   * Connects, starts TLS if configured, and sends the user and password. upsd reports wrong credentials only when they
+   * are used. The connection is closed when `signal` aborts.
+   */
+  static async open(unit: NutUnit, timeoutMs: number, signal?: AbortSignal): Promise<NutOutcome<NutConnection>> {
+    const server = serverOf(unit)
+    const socket = await connectSocket(unit, timeoutMs, signal)
+    if (typeof socket === 'string') return failure('unreachable', `upsd at ${server} ${socket}.`)
+    const connection = new NutConnection(socket, server, timeoutMs, signal)
+    const begun = await connection.#begin(unit)
+    if (begun.ok) return { ok: true, value: connection }
+    connection.close()
+    return begun
+  }
+
+  get closed(): boolean {
+    return this.#ended !== undefined
+  }
+
+  /** Sends a command and returns the words of its one-line response. An `ERR` response is a failure. */
+  async ask(...words: readonly string[]): Promise<NutOutcome<readonly string[]>> {
+    const outcome = await this.#enqueue(words, false)
+    return outcome.ok ? { ok: true, value: outcome.value[0] ?? [] } : outcome
+  }
+
+  /** Sends a LIST command and returns the rows between `BEGIN LIST` and `END LIST`. */
+  list(...words: readonly string[]): Promise<NutOutcome<readonly (readonly string[])[]>> {
+    return this.#enqueue(['LIST', ...words], true)
+  }
+
+  close(): void {
+    this.#end(failure('unreachable', `The connection to upsd at ${this.server} was closed.`))
+  }
+
+  #enqueue(words: readonly string[], isList: boolean): Promise<NutOutcome<readonly (readonly string[])[]>> {
+    const asked = this.#queue.then(() => this.#send(words, isList))
+    this.#queue = asked
+    return asked
+  }
+
+  #send(words: readonly string[], isList: boolean): Promise<NutOutcome<readonly (readonly string[])[]>> {
+    if (this.#ended !== undefined) return Promise.resolve(this.#ended)
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => {
+        this.#end(failure('timeout', `upsd at ${this.server} did not respond to ${words[0]} in time.`))
+      }, this.#timeoutMs)
+      const end: PendingRequest['end'] = (outcome) => {
+        clearTimeout(timer)
+        this.#waiting = undefined
+        resolve(outcome)
+      }
+      this.#waiting = { isList, rows: [], end }
+      this.#socket.write(lineOf(words))
+    })
+  }
+
+  async #begin(unit: NutUnit): Promise<NutOutcome<void>> {
+    if (unit.tls !== undefined) {
+      const secured = await this.#startTls(unit)
+      if (!secured.ok) return secured
+    }
+    if (unit.username === undefined || unit.password === undefined) return { ok: true, value: undefined }
+    let password: string
+    try {
+      password = unit.password.reveal()
+    } catch {
+      return failure('access-denied', `The password for upsd at ${this.server} cannot be read.`)
+    }
+    const user = await this.ask('USERNAME', unit.username)
+    const said = user.ok ? await this.ask('PASSWORD', password) : user
+    return said.ok ? { ok: true, value: undefined } : said
+  }
+
+  async #startTls({ tls, host }: NutUnit): Promise<NutOutcome<void>> {
+    const loaded = loadPin(tls ?? { verify: false })
+    if (!loaded.ok) return failure('tls', `upsd at ${this.server} cannot be checked: ${loaded.sentence}.`)
+    const started = await this.ask('STARTTLS')
+    if (!started.ok) return started
+    const plain = this.#socket
+    plain.removeAllListeners()
+    const { pin } = loaded
+    return new Promise((resolve) => {
+      const socket = connectTls({ socket: plain, host, secureContext: pin.context, rejectUnauthorized: false })
+      const timer = setTimeout(() => socket.destroy(new Error('no handshake in time')), this.#timeoutMs)
+      const end = (outcome: NutOutcome<void>) => {
+        clearTimeout(timer)
+        if (!outcome.ok) this.#end(outcome)
+        resolve(outcome)
+      }
+      socket.once('error', (error) => end(failure('tls', `upsd at ${this.server}: ${error.message}.`)))
+      socket.once('close', () => end(failure('unreachable', `upsd at ${this.server} closed the connection.`)))
+      socket.once('secureConnect', () => {
+        const refusal = pin.refusal(socket)
+        if (refusal !== undefined) return end(failure('tls', `upsd at ${this.server} is not trusted: ${refusal}.`))
+        socket.removeAllListeners('error')
+        // Any plaintext that was buffered after the STARTTLS response is unauthenticated and must be discarded.
+        this.#lines = new LineSplitter()
+        this.#socket = socket
+        this.#listen(socket)
+        end({ ok: true, value: undefined })
+      })
+    })
+  }
+
+  #listen(socket: Socket): void {
+    socket.setEncoding('utf8')
+    socket.on('data', (chunk) => this.#onData(String(chunk)))
+    socket.on('error', (error) => this.#end(failure('unreachable', `upsd at ${this.server}: ${error.message}.`)))
+    socket.on('close', () => this.#end(failure('unreachable', `upsd at ${this.server} closed the connection.`)))
+  }
+
+  #onData(chunk: string): void {
+    const lines = this.#lines.take(chunk)
+    if (lines === undefined) return this.#failProtocol()
+    for (const line of lines) this.#onLine(line)
+  }
+
+  #onLine(line: string): void {
+    const waiting = this.#waiting
+    if (line === '' || waiting === undefined) return
+    const words = splitWords(line)
+    if (words === undefined || words.length === 0) return this.#failProtocol()
+    if (words[0] === 'ERR') return waiting.end(errorOf(this.server, words))
+    if (!waiting.isList) return waiting.end({ ok: true, value: [words] })
+    if (words[0] === 'BEGIN') return
+    if (words[0] === 'END') return waiting.end({ ok: true, value: waiting.rows })
+    if (waiting.rows.length >= MAX_ROWS) return this.#failProtocol()
+    waiting.rows.push(words)
+  }
+
+  #failProtocol(): void {
+    this.#end(failure('broken', `The server at ${this.server} is not upsd.`))
+  }
+
+  #end(why: NutOutcome<never>): void {
+    if (this.#ended !== undefined) return
+    this.#ended = why
+    this.#socket.removeAllListeners('data')
+    this.#signal?.removeEventListener('abort', this.#abort)
+    // The connection is reset, because after a normal close the kernel retransmits and an OFF could arrive minutes
+    // late.
+    if (this.#waiting !== undefined && this.#tcp.readyState === 'open')
+      this.#tcp.on('error', () => {}).resetAndDestroy()
+    this.#socket.destroy()
+    this.#waiting?.end(why)
+  }
+}
+
+/** Opens a TCP connection. Returns the socket, or the reason for the failure. */
+async function connectSocket(
+  { host, port }: NutUnit,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<Socket | string> {
+  const socket = connect({ host, port, noDelay: true })
+  const late = new Error('did not accept the connection in time')
+  const timer = setTimeout(() => socket.destroy(late), timeoutMs)
+  try {
+    await once(socket, 'connect', { signal })
+    return socket
+  } catch (error) {
+    socket.destroy()
+    const { code, message } = error as NodeJS.ErrnoException
+    return error === late ? message : `cannot be reached (${code ?? message})`
+  } finally {
+    clearTimeout(timer)
+  }
+}

@@ -1,0 +1,62 @@
+import type { Clock } from '../../ports/clock.ts'
+import { NutConnection } from './connection.ts'
+import type { NutUnit } from './settings.ts'
+
+/** upsd disconnects a client that is idle for a minute. */
+const KEEPALIVE_INTERVAL_MS = 20_000
+const RECONNECT_DELAY_MS = 10_000
+
+/** The state of a login. `refused` holds the reason if upsd rejected it. */
+export type LoginState = { readonly held: boolean; readonly refused?: string }
+
+/**
+ * Holds a LOGIN on behalf of one host until the host is verified to be off. The primary waits for the logout before it
+ * cuts the power. Each login has its own connection, because upsd allows one LOGIN per connection.
+ */
+export class HeldLogin {
+  readonly #closing = new AbortController()
+  readonly #running: Promise<void>
+  #state: LoginState = { held: false }
+
+  constructor(unit: NutUnit, clock: Clock, timeoutMs: number) {
+    this.#running = this.#run(unit, clock, timeoutMs)
+  }
+
+  /** The state of the login after the last reply from upsd. */
+  get state(): LoginState {
+    return this.#state
+  }
+
+  /** Logs out and closes the connection. */
+  async release(): Promise<void> {
+    this.#closing.abort()
+    await this.#running
+  }
+
+  async #run(unit: NutUnit, clock: Clock, timeoutMs: number): Promise<void> {
+    const { signal } = this.#closing
+    while (!signal.aborted) {
+      const opened = await NutConnection.open(unit, timeoutMs)
+      if (opened.ok) {
+        await this.#hold(opened.value, unit, clock)
+        opened.value.close()
+      }
+      if (!opened.ok) this.#state = { held: false }
+      await clock.sleep(RECONNECT_DELAY_MS, signal)
+    }
+  }
+
+  async #hold(connection: NutConnection, { upsName }: NutUnit, clock: Clock): Promise<void> {
+    const { signal } = this.#closing
+    const login = await connection.ask('LOGIN', upsName)
+    // A broken connection does not mean that the credentials were rejected.
+    if (login.ok) this.#state = { held: true }
+    else this.#state = { held: false, ...(connection.closed ? {} : { refused: login.sentence }) }
+    while (login.ok && !connection.closed && !signal.aborted) {
+      await clock.sleep(KEEPALIVE_INTERVAL_MS, signal)
+      if (!signal.aborted) await connection.ask('GET', 'NUMLOGINS', upsName)
+    }
+    if (login.ok && !connection.closed) await connection.ask('LOGOUT')
+    if (login.ok) this.#state = { held: false }
+  }
+}

@@ -1,0 +1,108 @@
+import { type CodedFailure, failure, type Result } from '../../core/result.ts'
+
+/** upsd accepts at most 32 words of 512 characters per line (NUT network protocol, section Basics). */
+const MAX_WORDS = 32
+const MAX_CHARACTERS = 512
+
+/** Formats a command line for upsd. Words with special characters are quoted, and `"` and `\` are escaped. */
+export function lineOf(words: readonly string[]): string {
+  return `${words.map(quoted).join(' ')}\n`
+}
+
+function quoted(word: string): string {
+  return /^[\w.@:+-]+$/.test(word) ? word : `"${word.replaceAll(/["\\]/g, '\\$&')}"`
+}
+
+/** Splits a response line into words. Returns undefined if a quote is unterminated or the line exceeds the limits. */
+export function splitWords(line: string): readonly string[] | undefined {
+  const words: string[] = []
+  let at = 0
+  while (at < line.length) {
+    if (line[at] === ' ' || line[at] === '\t') {
+      at += 1
+      continue
+    }
+    const word = line[at] === '"' ? quotedWord(line, at + 1) : plainWord(line, at)
+    if (word === undefined || word.text.length > MAX_CHARACTERS || words.length === MAX_WORDS) return undefined
+    words.push(word.text)
+    at = word.end
+  }
+  return words
+}
+
+type Word = { readonly text: string; readonly end: number }
+
+function plainWord(line: string, from: number): Word {
+  let text = ''
+  let at = from
+  for (; at < line.length && line[at] !== ' ' && line[at] !== '\t'; at += 1) {
+    if (line[at] === '\\' && at + 1 < line.length) at += 1
+    text += line[at]
+  }
+  return { text, end: at }
+}
+
+function quotedWord(line: string, from: number): Word | undefined {
+  let text = ''
+  for (let at = from; at < line.length; at += 1) {
+    if (line[at] === '"') return { text, end: at + 1 }
+    if (line[at] === '\\') at += 1
+    if (at < line.length) text += line[at]
+  }
+  return undefined
+}
+
+/** upsd never sends a line this long, so a longer one comes from a different server. */
+const MAX_LINE_CHARACTERS = 64 * 1024
+
+/** Splits a stream of chunks into lines. It returns undefined if a line is too long to come from upsd. */
+export class LineSplitter {
+  #rest = ''
+
+  take(chunk: string): readonly string[] | undefined {
+    const lines = `${this.#rest}${chunk}`.split('\n')
+    this.#rest = lines.pop() ?? ''
+    if (this.#rest.length > MAX_LINE_CHARACTERS || lines.some(({ length }) => length > MAX_LINE_CHARACTERS))
+      return undefined
+    return lines.map((line) => (line.endsWith('\r') ? line.slice(0, -1) : line))
+  }
+}
+
+/** The reasons why a request to upsd can fail. `unreachable`, `timeout`, `tls` and `broken` close the connection. */
+export type NutFailure =
+  | 'unreachable'
+  | 'timeout'
+  | 'tls'
+  | 'broken'
+  | 'access-denied'
+  | 'unknown-ups'
+  | 'data-stale'
+  | 'driver-not-connected'
+  | 'not-supported'
+  | 'refused'
+
+export type NutOutcome<T> = Result<{ value: T }, CodedFailure<NutFailure>>
+
+const FAILURES_BY_ERROR: Readonly<Record<string, readonly [NutFailure, string]>> = {
+  'ACCESS-DENIED': ['access-denied', 'refuses the user or the password, or the user lacks permission'],
+  'USERNAME-REQUIRED': ['access-denied', 'requires a user'],
+  'PASSWORD-REQUIRED': ['access-denied', 'requires a password'],
+  'INVALID-USERNAME': ['access-denied', 'rejects this user'],
+  'INVALID-PASSWORD': ['access-denied', 'rejects this password'],
+  'UNKNOWN-UPS': ['unknown-ups', 'has no UPS with this name'],
+  'DATA-STALE': ['data-stale', 'has stale data: its driver gets no updates from the UPS'],
+  'DRIVER-NOT-CONNECTED': ['driver-not-connected', 'has no driver for the UPS'],
+  'FEATURE-NOT-CONFIGURED': ['not-supported', 'has no certificate, so TLS is not available'],
+  'FEATURE-NOT-SUPPORTED': ['not-supported', 'was built without encryption'],
+  'CMD-NOT-SUPPORTED': ['not-supported', 'does not support this UPS command'],
+  'VAR-NOT-SUPPORTED': ['not-supported', 'does not support this UPS variable'],
+  'UNKNOWN-COMMAND': ['not-supported', 'does not know the command'],
+  READONLY: ['refused', 'reports that the variable is read-only'],
+}
+
+/** Converts an error response such as `ERR ACCESS-DENIED` to a failure. */
+export function errorOf(server: string, words: readonly string[]): NutOutcome<never> {
+  const word = words[1] ?? 'UNKNOWN'
+  const [code, what] = FAILURES_BY_ERROR[word] ?? (['refused', `returned the error ${word.slice(0, 60)}`] as const)
+  return failure(code, `upsd at ${server} ${what}.`)
+}

@@ -1,0 +1,131 @@
+import type { UpsPollOutcome, UpsReading } from '../../core/state/features/ups-site.ts'
+import type { NutFailure } from './protocol.ts'
+
+/** The variables of one UPS, keyed by names such as `ups.status`. */
+export type NutVariables = Readonly<Record<string, string>>
+
+const POLL_STATUS_BY_FAILURE: Readonly<Record<NutFailure, UpsPollOutcome>> = {
+  unreachable: 'unreachable',
+  timeout: 'unreachable',
+  tls: 'refused',
+  broken: 'broken',
+  'access-denied': 'refused',
+  'unknown-ups': 'unknown-ups',
+  'data-stale': 'stale',
+  'driver-not-connected': 'driver-gone',
+  'not-supported': 'refused',
+  refused: 'broken',
+}
+
+export function pollStatusOf(code: NutFailure): UpsPollOutcome {
+  return POLL_STATUS_BY_FAILURE[code]
+}
+
+/** One old driver (metasys) reports bypass as `BY`. */
+const STATUS_ALIASES: Readonly<Record<string, string>> = { BY: 'BYPASS' }
+const MAX_TEXT = 200
+
+/** Builds a reading from the variables of a UPS. Numbers that cannot be parsed are omitted. */
+export function readingOf(
+  base: Pick<UpsReading, 'ups' | 'at' | 'connection'>,
+  status: string,
+  variables: NutVariables,
+): UpsReading {
+  const tokens = status
+    .toUpperCase()
+    .split(/\s+/)
+    .filter((token) => token !== '' && token !== 'WAIT')
+    .map((token) => STATUS_ALIASES[token] ?? token)
+  // upsd reports WAIT until the driver has connected. A driver that cannot read its UPS leaves the status empty.
+  if (tokens.length === 0 || (/\bWAIT\b/i.test(status) && !tokens.includes('OL') && !tokens.includes('OB'))) {
+    return { ...base, hearing: 'waiting', status: [], sentence: 'Its driver has not reported a status yet.' }
+  }
+  const nominalWatts = parseQuantity(variables['ups.realpower.nominal'], WATTS)
+  const loadPercent = parseQuantity(variables['ups.load'], PERCENT)
+  const reported = parseQuantity(variables['ups.realpower'], WATTS)
+  const estimated =
+    nominalWatts === undefined || loadPercent === undefined ? undefined : (nominalWatts * loadPercent) / 100
+  return {
+    ...base,
+    hearing: 'heard',
+    status: tokens,
+    chargePercent: parseQuantity(variables['battery.charge'], PERCENT),
+    lowChargePercent: parseQuantity(variables['battery.charge.low'], PERCENT),
+    runtimeMs: runtime(variables['battery.runtime']),
+    lowRuntimeMs: runtime(variables['battery.runtime.low']),
+    loadPercent,
+    watts: reported ?? estimated,
+    nominalWatts,
+    inputVolts: parseQuantity(variables['input.voltage'], VOLTS),
+    model: variables['device.model'] ?? variables['ups.model'],
+    alarm: text(variables['ups.alarm']),
+    testFailed: failedTest(variables['ups.test.result']),
+  }
+}
+
+/** Conversion factors by unit suffix. A value without a suffix is in NUT's standard unit. */
+type Units = Readonly<Record<string, number>>
+const PERCENT: Units = { '': 1, '%': 1, percent: 1 }
+const WATTS: Units = { '': 1, w: 1, watt: 1, watts: 1, kw: 1_000 }
+const VOLTS: Units = { '': 1, v: 1, volt: 1, volts: 1 }
+const MINUTE_MS = 60_000
+const TIME: Units = {
+  '': 1_000,
+  s: 1_000,
+  sec: 1_000,
+  secs: 1_000,
+  second: 1_000,
+  seconds: 1_000,
+  m: MINUTE_MS,
+  min: MINUTE_MS,
+  mins: MINUTE_MS,
+  minute: MINUTE_MS,
+  minutes: MINUTE_MS,
+  h: 60 * MINUTE_MS,
+  hour: 60 * MINUTE_MS,
+  hours: 60 * MINUTE_MS,
+}
+
+/**
+ * Parses a numeric variable. Most drivers print a plain number, but some (masterguard, victronups, adelsystem_cbi) pass
+ * on the UPS's text with a unit or a decimal comma. A negative value or text such as `N/A` means that it is
+ * unavailable.
+ */
+function parseQuantity(said: string | undefined, units: Units): number | undefined {
+  const [, number = '', unit = ''] = /^\s*\+?(\d+(?:[.,]\d+)?)\s*([a-z%]*)\.?\s*$/i.exec(said ?? '') ?? []
+  const factor = units[unit.toLowerCase()]
+  return number === '' || factor === undefined ? undefined : Number(number.replace(',', '.')) * factor
+}
+
+/** Some UPSes report a runtime of 65,535 s, the 16-bit maximum, if the load is too low for an estimate. */
+const RUNTIME_UNKNOWN_MS = 65_535_000
+
+function runtime(said: string | undefined): number | undefined {
+  const ms = parseQuantity(said, TIME)
+  return ms === undefined || ms >= RUNTIME_UNKNOWN_MS ? undefined : Math.round(ms)
+}
+
+/** APC's two-letter self-test results, which the apcsmart and apcupsd-ups drivers pass on unchanged. */
+const APC_FAILURES: Readonly<Record<string, string>> = {
+  BT: 'insufficient battery capacity (BT)',
+  NG: 'failed, perhaps by overload (NG)',
+  WN: 'a warning (WN)',
+}
+
+/**
+ * Returns the self-test result if it is a failure. The wording depends on the driver (`Done and error`, `Battery
+ * failed`, `FAIL`, `Bad battery pack: replace`, `Change Battery`, `Failed;Source: Internal`). A test that was not run,
+ * is in progress or was aborted is not a failure.
+ */
+function failedTest(said = ''): string | undefined {
+  const ofApc = APC_FAILURES[said.trim()]
+  if (ofApc !== undefined) return ofApc
+  const isGood = /\b(?:no|without) (?:fail|error|warning)/i.test(said)
+  return !isGood && /fail|error|warning|\bbad\b|replace|change/i.test(said) ? text(said) : undefined
+}
+
+function text(said: string | undefined): string | undefined {
+  const line = (said ?? '').replaceAll(/[\s\p{C}]+/gu, ' ').trim()
+  if (line === '') return undefined
+  return line.length <= MAX_TEXT ? line : `${line.slice(0, MAX_TEXT - 1)}…`
+}

@@ -1,0 +1,133 @@
+import type { UpsReading } from '../../core/state/features/ups-site.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { UpsAnswer, UpsWatch } from '../../ports/ups.ts'
+import { forceShutdown, listCommands, runCommand, setVariable } from './commanding.ts'
+import { HeldLogin, type LoginState } from './held-login.ts'
+import type { NutSettings, NutUnit } from './settings.ts'
+import { UpsPoller } from './unit-poll.ts'
+
+export type NutParts = { readonly clock: Clock; readonly random: () => number }
+
+/** Monitors UPSes over the NUT network protocol. */
+export function watchNut(settings: NutSettings, parts: NutParts): UpsWatch {
+  return new NutWatch(settings, parts)
+}
+
+class NutWatch implements UpsWatch {
+  readonly #settings: NutSettings
+  readonly #parts: NutParts
+  readonly #polls: readonly UpsPoller[]
+  readonly #held = new Map<string, HeldLogin>()
+  readonly #closing = new AbortController()
+  #connections = 0
+  #running: readonly Promise<void>[] = []
+  #poked = new AbortController()
+
+  constructor(settings: NutSettings, parts: NutParts) {
+    this.#settings = settings
+    this.#parts = parts
+    const { units, timeoutMs } = settings
+    const nextConnection = () => {
+      this.#connections += 1
+      return this.#connections
+    }
+    this.#polls = units.map((unit) => new UpsPoller(unit, { ...parts, timeoutMs, nextConnection }))
+  }
+
+  start(listener: (readings: readonly UpsReading[]) => void): void {
+    this.#running = this.#polls.map((poll) => this.#run(poll, listener))
+  }
+
+  poke(): void {
+    this.#poked.abort()
+    this.#poked = new AbortController()
+  }
+
+  variables(ups: string): Readonly<Record<string, string>> {
+    return this.#polls.find(({ unit }) => unit.name === ups)?.variables ?? {}
+  }
+
+  hold(ups: string, host: string): void {
+    const unit = this.#unit(ups)
+    const key = `${ups}/${host}`
+    // upsd does not accept a LOGIN without a user.
+    if (unit?.username === undefined || this.#held.has(key) || this.#closing.signal.aborted) return
+    this.#held.set(key, new HeldLogin(unit, this.#parts.clock, this.#settings.timeoutMs))
+  }
+
+  release(ups: string, host: string): void {
+    const key = `${ups}/${host}`
+    const held = this.#held.get(key)
+    this.#held.delete(key)
+    void held?.release()
+  }
+
+  logins(ups: string): Readonly<Record<string, LoginState>> {
+    const own = [...this.#held].filter(([key]) => key.startsWith(`${ups}/`))
+    return Object.fromEntries(own.map(([key, login]) => [key.slice(ups.length + 1), login.state]))
+  }
+
+  async commands(ups: string): Promise<UpsAnswer & { readonly commands: readonly string[] }> {
+    const unit = this.#unit(ups)
+    if (unit === undefined) return { ...unknownUps(ups), commands: [] }
+    const listed = await listCommands(unit, this.#settings.timeoutMs)
+    if (!listed.ok) return { ...listed, commands: [] }
+    return {
+      ok: true,
+      code: 'listed',
+      sentence: `${ups} supports ${listed.value.length} ${listed.value.length === 1 ? 'command' : 'commands'}.`,
+      commands: listed.value,
+    }
+  }
+
+  async command(ups: string, command: string): Promise<UpsAnswer> {
+    const unit = this.#unit(ups)
+    if (unit === undefined) return unknownUps(ups)
+    return runCommand(unit, command, this.#parts.clock, this.#settings.timeoutMs)
+  }
+
+  async set(ups: string, variable: string, value: string): Promise<UpsAnswer> {
+    const unit = this.#unit(ups)
+    if (unit === undefined) return unknownUps(ups)
+    return setVariable(unit, { variable, value }, this.#parts.clock, this.#settings.timeoutMs)
+  }
+
+  async forceShutdown(ups: string): Promise<UpsAnswer> {
+    const unit = this.#unit(ups)
+    return unit === undefined ? unknownUps(ups) : forceShutdown(unit, this.#settings.timeoutMs)
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort()
+    this.#poked.abort()
+    for (const poll of this.#polls) poll.close()
+    const held = [...this.#held.values()]
+    this.#held.clear()
+    await Promise.all([...this.#running, ...held.map((each) => each.release())])
+  }
+
+  async #run(poll: UpsPoller, listener: (readings: readonly UpsReading[]) => void): Promise<void> {
+    const { signal } = this.#closing
+    while (!signal.aborted) {
+      const reading = await poll.look()
+      if (signal.aborted) return
+      listener([this.#withLogin(reading)])
+      await this.#parts.clock.sleep(this.#settings.pollMs, AbortSignal.any([signal, this.#poked.signal]))
+    }
+  }
+
+  /** Adds any login rejection to a reading. Polling needs no password, so a wrong one shows up only in a login. */
+  #withLogin(reading: UpsReading): UpsReading {
+    const own = [...this.#held].filter(([key]) => key.startsWith(`${reading.ups}/`))
+    const loginRefused = own.map(([, login]) => login.state.refused).find((sentence) => sentence !== undefined)
+    return loginRefused === undefined ? reading : { ...reading, loginRefused }
+  }
+
+  #unit(ups: string): NutUnit | undefined {
+    return this.#settings.units.find(({ name }) => name === ups)
+  }
+}
+
+function unknownUps(ups: string): UpsAnswer {
+  return { ok: false, code: 'unknown-ups', sentence: `No UPS is called ${ups}.` }
+}

@@ -1,0 +1,176 @@
+import type { IncomingMessage } from 'node:http'
+import { Agent, type RequestOptions, request } from 'node:https'
+import type { Readable } from 'node:stream'
+import { createGunzip } from 'node:zlib'
+import type { ApiFailure } from '../../../core/cluster/types.ts'
+import type { Failure } from '../../../core/result.ts'
+import { type ExchangeError, type ExchangeResponse, exchange as send } from '../../../io/http-client/exchange.ts'
+import { loadPin, type Pin, type Pinning } from '../../../io/tls/pinning.ts'
+
+export type Exchange = {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
+  readonly target: string
+  readonly headers: Readonly<Record<string, string>>
+  readonly body?: string
+  readonly limit: BodyLimit
+  /** Aborts the request immediately. The caller decides how to report that. */
+  readonly signal: AbortSignal
+}
+
+type BodyLimit = {
+  /** The maximum size of the body after decompression. */
+  readonly maxBytes: number
+  /**
+   * With `fail`, a longer body is an error. With `keep-end`, only its end is kept, and up to 16 times the limit is
+   * read.
+   */
+  readonly onOverflow: 'fail' | 'keep-end'
+}
+
+export type RawResponse = {
+  readonly ok: true
+  readonly status: number
+  readonly reason: string
+  readonly contentType: string
+  /** The `Date` header, which gives the server's clock in whole seconds. */
+  readonly date?: string
+  readonly text: string
+  readonly wireBytes: number
+  readonly droppedBytes: number
+}
+
+/** A failed request. Its message is meant to follow the name of the endpoint, and contains no secrets. */
+export type ExchangeFailure = Failure<{
+  code: ApiFailure
+  /** Whether the request was sent before the failure. */
+  mayHaveArrived: boolean
+}>
+
+/**
+ * pveproxy closes a connection after 5 s of idle time. The client closes it earlier, so that it never uses one that is
+ * closing.
+ */
+const IDLE_MS = 4_000
+const MAX_SOCKETS = 8
+const READ_LIMIT_FACTOR = 16
+const SELF_SIGNED_ERRORS = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_TO_GET_ISSUER)/
+
+/**
+ * An HTTPS client for one endpoint that reuses connections. Each new connection is checked against the pinned
+ * certificate before any header is sent. Writes always use a new connection, because it is impossible to know whether a
+ * write arrived if a reused connection has just closed.
+ */
+export class Connection {
+  readonly #base: URL
+  readonly #tls: Pinning | undefined
+  // TLS sessions are not cached, so the server presents its certificate on each connection.
+  #agent = newAgent()
+  #pin: Pin | undefined
+
+  constructor(base: URL, tls: Pinning | undefined) {
+    this.#base = base
+    this.#tls = tls
+  }
+
+  close(): void {
+    this.#agent.destroy()
+  }
+
+  async exchange(exchange: Exchange): Promise<RawResponse | ExchangeFailure> {
+    if (this.#tls !== undefined && this.#pin === undefined) {
+      const loaded = loadPin(this.#tls)
+      if (!loaded.ok) return failure('tls', `cannot be checked: ${loaded.sentence}`, false)
+      this.#pin = loaded.pin
+    }
+    const kept = exchange.method === 'GET'
+    const first = await this.#sendOnce(exchange, kept)
+    // If the server had already closed the reused connection, the request is retried once on a new one.
+    const end = !first.ok && first.stale ? await this.#sendOnce(exchange, false) : first
+    if (end.ok) return toRawResponse(end)
+    const failed = failureOf(end, exchange.limit, this.#tls)
+    // The pin is loaded again next time, because the CA file may have been replaced.
+    if (failed.code === 'tls') this.#pin = undefined
+    return failed
+  }
+
+  #sendOnce(exchange: Exchange, kept: boolean): Promise<ExchangeResponse | ExchangeError> {
+    const { target, body, signal, limit } = exchange
+    const open = () => request(new URL(target, this.#base), this.#options(exchange, kept))
+    const keepBytes = limit.onOverflow === 'keep-end' ? limit.maxBytes : undefined
+    return send(open, { body, signal, pin: this.#pin, decode: decompress, maxBytes: maxBytesOf(limit), keepBytes })
+  }
+
+  #options(exchange: Exchange, kept: boolean): RequestOptions {
+    return {
+      method: exchange.method,
+      agent: kept ? this.#agent : false,
+      headers: {
+        accept: 'application/json',
+        'accept-encoding': 'gzip',
+        ...(exchange.body === undefined
+          ? {}
+          : {
+              'content-type': 'application/x-www-form-urlencoded',
+              'content-length': String(Buffer.byteLength(exchange.body)),
+            }),
+        ...exchange.headers,
+      },
+      ...(this.#pin === undefined ? {} : { rejectUnauthorized: false, secureContext: this.#pin.context }),
+    }
+  }
+}
+
+function maxBytesOf({ maxBytes, onOverflow }: BodyLimit): number {
+  return onOverflow === 'fail' ? maxBytes : maxBytes * READ_LIMIT_FACTOR
+}
+
+function toRawResponse({ incoming, ...body }: ExchangeResponse): RawResponse {
+  const { statusCode = 0, statusMessage = '', headers } = incoming
+  const contentType = headers['content-type'] ?? ''
+  return { ...body, status: statusCode, reason: statusMessage, contentType, date: headers.date }
+}
+
+function newAgent(): Agent {
+  return new Agent({
+    keepAlive: true,
+    maxSockets: MAX_SOCKETS,
+    maxFreeSockets: 2,
+    maxCachedSessions: 0,
+    timeout: IDLE_MS,
+  })
+}
+
+function failureOf(broken: ExchangeError, limit: BodyLimit, tls: Pinning | undefined): ExchangeFailure {
+  const { cause, detail, sent, wireBytes } = broken
+  if (cause === 'aborted') return failure('aborted', 'had not replied when the call was cancelled', sent)
+  if (cause === 'invalid')
+    return failure('rejected', `was not contacted because the request is not valid HTTP (${detail})`, false)
+  if (cause === 'truncated')
+    return failure('malformed-answer', `closed the connection mid-response after ${wireBytes} bytes`, true)
+  if (cause === 'too-large') return failure('too-large', `returned more than ${maxBytesOf(limit)} bytes`, true)
+  if (cause === 'untrusted') {
+    return failure(
+      tls !== undefined && 'fingerprint' in tls ? 'fingerprint-mismatch' : 'tls',
+      `is not trusted: ${detail}`,
+      false,
+    )
+  }
+  if (SELF_SIGNED_ERRORS.test(detail)) {
+    const advice = 'Proxmox signs its own certificates, so pin its CA or its fingerprint in the tls setting'
+    return failure('tls', `is not trusted: no known authority signed its certificate (${detail}); ${advice}`, false)
+  }
+  if (/^(?:ERR_TLS|CERT_|ERR_SSL|EPROTO)/.test(detail)) {
+    return failure('tls', `failed the TLS handshake (${detail})`, false)
+  }
+  if (detail.startsWith('HPE_'))
+    return failure('malformed-answer', `returned an invalid HTTP response (${detail})`, true)
+  return failure('unreachable', `cannot be reached (${detail})`, sent)
+}
+
+function failure(code: ApiFailure, sentence: string, mayHaveArrived: boolean): ExchangeFailure {
+  return { ok: false, code, sentence, mayHaveArrived }
+}
+
+function decompress(incoming: IncomingMessage): Readable {
+  return /^(?:x-)?gzip$/i.test(incoming.headers['content-encoding'] ?? '') ? incoming.pipe(createGunzip()) : incoming
+}

@@ -1,0 +1,333 @@
+import type { ApiFailure } from '../../../core/cluster/types.ts'
+import { isRecord, parseJson } from '../../../core/json.ts'
+import { durationText } from '../../../core/phrase.ts'
+import type { Failure, Result } from '../../../core/result.ts'
+import type { At } from '../../../core/time.ts'
+import type { Pinning } from '../../../io/tls/pinning.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { CallStat } from '../../../ports/cluster.ts'
+import type { ProxmoxAuth, ProxmoxEndpoint } from '../settings.ts'
+import { Connection, type RawResponse } from './connection.ts'
+import { type Authenticator, type AuthFailure, TicketSession, TokenAuthenticator } from './identity.ts'
+import { refusalOf, sanitizeText } from './refusals.ts'
+import { type ApiRequest, encodeRequest, formatApiRequest } from './request.ts'
+import { Semaphore } from './semaphore.ts'
+
+export type CallOptions = {
+  /** The label under which the call is counted in the statistics. */
+  readonly section: string
+  readonly signal?: AbortSignal
+  readonly maxBytes?: number
+  /** A multiplier of the timeout, for calls that are known to be slow. */
+  readonly timeoutFactor?: number
+}
+
+export type ApiResponse = {
+  readonly data: unknown
+  /** The time at which the response arrived. */
+  readonly at: At
+  /** The node's clock from the `Date` header, and the local clock at the midpoint of the call, both in seconds. */
+  readonly clockS?: number
+  readonly clockOursS: number
+}
+export type TextResponse = Omit<ApiResponse, 'data'> & { readonly text: string; readonly droppedBytes: number }
+
+export type CallFailure = Failure<{
+  code: ApiFailure
+  at: At
+  /** Whether a write may have taken effect despite the failure. */
+  mayHaveArrived: boolean
+}>
+export type CallOutcome<T> = Result<{ value: T }, CallFailure>
+
+export type EndpointParts = {
+  readonly clock: Clock
+  readonly auth: ProxmoxAuth
+  readonly tls?: Pinning
+  readonly timeoutMs: number
+  /** The concurrency limit that all endpoints of a cluster share. */
+  readonly overall: Semaphore
+}
+
+const MAX_BYTES = 8 * 1024 * 1024
+/** Each endpoint allows one call for each of the three polling lanes, plus one on-demand call. */
+const MAX_CONCURRENT_CALLS = 4
+
+/** A client for the API of one node. Network and server errors are returned as values and never thrown. */
+export class Endpoint {
+  /** The address as it is displayed, such as `https://10.0.0.1:8006`. It never includes a user or a path. */
+  readonly name: string
+  readonly #parts: EndpointParts
+  readonly #connection: Connection | undefined
+  readonly #identity: Authenticator
+  readonly #stats: CallStats
+  readonly #redact = (text: string) => this.#identity.redact(text)
+  readonly #slots = new Semaphore(MAX_CONCURRENT_CALLS)
+  readonly #closing = new AbortController()
+  #node: string | undefined
+
+  constructor(settings: ProxmoxEndpoint, parts: EndpointParts) {
+    const url = URL.parse(settings.url)
+    const tls = settings.tls ?? parts.tls
+    this.name = url === null || url.origin === 'null' ? settings.url : url.origin
+    this.#parts = parts
+    this.#connection = url?.protocol === 'https:' ? new Connection(new URL(url.origin), tls) : undefined
+    this.#identity = parts.auth.kind === 'token' ? new TokenAuthenticator(parts.auth) : new TicketSession(parts.auth)
+    this.#stats = new CallStats(this.name)
+  }
+
+  stats(): readonly CallStat[] {
+    return this.#stats.list()
+  }
+
+  /** Sets the node name that is used in error messages. */
+  setNodeName(node: string): void {
+    this.#node = node
+  }
+
+  close(): void {
+    this.#closing.abort()
+    this.#connection?.close()
+  }
+
+  async call(request: ApiRequest, options: CallOptions): Promise<CallOutcome<ApiResponse>> {
+    const answer = await this.callText(request, options, 'fail')
+    if (!answer.ok) return answer
+    const { text, droppedBytes: _, ...times } = answer.value
+    const body = parseJson(text)
+    if (body === undefined) return this.#failed(request, 'malformed-answer', describeInvalidJson(text), true)
+    if (!isRecord(body) || !('data' in body)) {
+      return this.#failed(request, 'malformed-answer', 'returned JSON that is not from the Proxmox API', true)
+    }
+    return { ok: true, value: { ...times, data: body.data } }
+  }
+
+  /** Returns the raw body of a 200 response. With `keep-end`, an oversized body is truncated to its end. */
+  async callText(
+    request: ApiRequest,
+    options: CallOptions,
+    onOverflow: 'fail' | 'keep-end',
+  ): Promise<CallOutcome<TextResponse>> {
+    const { clock, timeoutMs, overall } = this.#parts
+    const deadline = new Deadline(clock, timeoutMs * (options.timeoutFactor ?? 1), [
+      this.#closing.signal,
+      options.signal,
+    ])
+    try {
+      if (!(await this.#slots.take(deadline.signal))) return this.#ended(request, deadline, false)
+      try {
+        if (!(await overall.take(deadline.signal))) return this.#ended(request, deadline, false)
+        try {
+          return await this.#sendAuthenticated(request, options, onOverflow, deadline)
+        } finally {
+          overall.release()
+        }
+      } finally {
+        this.#slots.release()
+      }
+    } finally {
+      deadline.end()
+    }
+  }
+
+  async #sendAuthenticated(
+    request: ApiRequest,
+    options: CallOptions,
+    onOverflow: 'fail' | 'keep-end',
+    deadline: Deadline,
+  ): Promise<CallOutcome<TextResponse>> {
+    const login = {
+      clock: this.#parts.clock,
+      post: (params: Readonly<Record<string, string>>) => this.#logIn(params, deadline),
+    }
+    for (let attempt = 1; ; attempt += 1) {
+      const shown = await this.#identity.headers(request.method, login)
+      if (deadline.signal.aborted) return this.#ended(request, deadline, false)
+      if (!shown.ok) return this.#failed(request, shown.code, shown.sentence, false)
+      const limit = { maxBytes: options.maxBytes ?? MAX_BYTES, onOverflow }
+      const sent = this.#parts.clock.now()
+      const answer = await this.#exchange(request, shown.headers, limit, deadline)
+      const at = this.#parts.clock.now()
+      const refusal = answer.ok && answer.status !== 200 ? refusalOf(answer, request.method, this.#redact) : undefined
+      const code = answer.ok ? refusal?.code : deadline.passed ? 'timeout' : answer.code
+      this.#stats.count(options.section, at.monoMs - sent.monoMs, answer.ok ? answer.wireBytes : 0, code)
+      if (!answer.ok) {
+        if (deadline.signal.aborted) return this.#ended(request, deadline, answer.mayHaveArrived)
+        return this.#failed(request, answer.code, answer.sentence, answer.mayHaveArrived)
+      }
+      if (refusal === undefined) return { ok: true, value: withTimes(answer, sent, at) }
+      // The client logs in again once, because the ticket may have expired or the cluster may have changed its key.
+      if (refusal.code === 'unauthorized' && attempt === 1 && this.#identity.refused(shown.headers)) continue
+      return this.#failed(request, refusal.code, refusal.sentence, mayHaveArrived(answer.status, refusal.code))
+    }
+  }
+
+  async #logIn(
+    params: Readonly<Record<string, string>>,
+    deadline: Deadline,
+  ): Promise<Result<{ data: unknown }, AuthFailure>> {
+    const request = { method: 'POST', path: '/access/ticket', params } as const
+    const answer = await this.#exchange(request, {}, { maxBytes: 65_536, onOverflow: 'fail' }, deadline)
+    const refusal = answer.ok && answer.status !== 200 ? refusalOf(answer, 'POST', this.#redact) : undefined
+    this.#stats.count('login', 0, answer.ok ? answer.wireBytes : 0, answer.ok ? refusal?.code : answer.code)
+    if (!answer.ok) return answer
+    if (refusal !== undefined) return { ok: false, ...refusal }
+    try {
+      return { ok: true, data: (JSON.parse(answer.text) as { readonly data?: unknown }).data }
+    } catch {
+      return { ok: false, code: 'malformed-answer', sentence: describeInvalidJson(answer.text) }
+    }
+  }
+
+  async #exchange(
+    request: ApiRequest,
+    headers: Readonly<Record<string, string>>,
+    limit: { readonly maxBytes: number; readonly onOverflow: 'fail' | 'keep-end' },
+    deadline: Deadline,
+  ) {
+    if (this.#connection === undefined) {
+      const sentence = 'was not contacted: its address does not begin with https://'
+      return { ok: false, code: 'tls', sentence, mayHaveArrived: false } as const
+    }
+    const { target, body } = encodeRequest(request)
+    return this.#connection.exchange({
+      method: request.method,
+      target,
+      headers,
+      body,
+      limit,
+      signal: deadline.signal,
+    })
+  }
+
+  #ended(request: ApiRequest, deadline: Deadline, mayHaveArrived: boolean): CallFailure {
+    if (!deadline.passed)
+      return this.#failed(request, 'aborted', 'had not replied when the call was cancelled', mayHaveArrived)
+    const sentence = `sent no complete reply in ${durationText(deadline.ms)}`
+    return this.#failed(request, 'timeout', sentence, mayHaveArrived)
+  }
+
+  #failed(request: ApiRequest, code: ApiFailure, sentence: string, mayHaveArrived: boolean): CallFailure {
+    const place = this.#node === undefined ? this.name : `${this.#node} (${this.name})`
+    return {
+      ok: false,
+      code,
+      sentence: `${place} ${sentence} (${formatApiRequest(request)}).`,
+      at: this.#parts.clock.now(),
+      mayHaveArrived,
+    }
+  }
+}
+
+const MAX_CLOCK_SAMPLE_MS = 2000
+
+function withTimes(answer: RawResponse, sent: At, at: At): TextResponse {
+  const date = Date.parse(answer.date ?? '')
+  return {
+    text: answer.text,
+    droppedBytes: answer.droppedBytes,
+    at,
+    // The header is truncated to whole seconds, so half a second is added. It is ignored after a slow response, because
+    // it is then unknown when the node read its clock.
+    ...(Number.isNaN(date) || at.monoMs - sent.monoMs > MAX_CLOCK_SAMPLE_MS ? {} : { clockS: date / 1000 + 0.5 }),
+    clockOursS: (sent.wallMs + at.wallMs) / 2000,
+  }
+}
+
+/**
+ * Reports whether a failed write may have taken effect. Status 595 means that the proxy could not connect to the peer.
+ * Most other server errors occur after the call was forwarded.
+ */
+function mayHaveArrived(status: number, code: ApiFailure): boolean {
+  return status >= 500 && status !== 501 && status !== 595 && code !== 'no-quorum'
+}
+
+function describeInvalidJson(text: string): string {
+  if (/^\s*<(?:!doctype|html|\?xml)/i.test(text)) {
+    return 'returned HTML instead of JSON: is this the address of the Proxmox API (port 8006)?'
+  }
+  const beginning = sanitizeText(text.slice(0, 60))
+  return beginning === '' ? 'returned an empty body instead of JSON' : 'returned invalid or incomplete JSON'
+}
+
+/** Sockets do not speed up with the lab's clock, so a call gets at least this much real time. */
+const MIN_REAL_TIMEOUT_MS = 1_000
+
+/** Provides a signal that aborts on timeout, or when any of the other signals aborts. */
+class Deadline {
+  readonly ms: number
+  readonly #over = new AbortController()
+  readonly #clock = new AbortController()
+  readonly #others: readonly AbortSignal[]
+  readonly #abort = () => this.#over.abort()
+  #passed = false
+  #ended = false
+
+  constructor(clock: Clock, ms: number, others: readonly (AbortSignal | undefined)[]) {
+    this.ms = ms
+    this.#others = others.filter((each) => each !== undefined)
+    for (const other of this.#others) {
+      if (other.aborted) this.#over.abort()
+      other.addEventListener('abort', this.#abort, { once: true })
+    }
+    const limitMs = Math.max(ms, Math.min(ms, MIN_REAL_TIMEOUT_MS) * clock.pace)
+    void clock.sleep(limitMs, this.#clock.signal).then(() => {
+      if (this.#ended || this.#over.signal.aborted) return
+      this.#passed = true
+      this.#over.abort()
+    })
+  }
+
+  get signal(): AbortSignal {
+    return this.#over.signal
+  }
+
+  /** Reports whether the signal aborted because of the timeout. */
+  get passed(): boolean {
+    return this.#passed
+  }
+
+  end(): void {
+    this.#ended = true
+    for (const other of this.#others) other.removeEventListener('abort', this.#abort)
+    this.#clock.abort()
+  }
+}
+
+type SectionCounters = {
+  calls: number
+  bytes: number
+  errors: Partial<Record<ApiFailure, number>>
+  lastDurationMs: number
+}
+
+/** Counts the calls, bytes and errors of one endpoint by section. */
+class CallStats {
+  readonly #endpoint: string
+  readonly #bySection = new Map<string, SectionCounters>()
+
+  constructor(endpoint: string) {
+    this.#endpoint = endpoint
+  }
+
+  count(section: string, durationMs: number, bytes: number, error: ApiFailure | undefined): void {
+    let counted = this.#bySection.get(section)
+    if (counted === undefined) {
+      counted = { calls: 0, bytes: 0, errors: {}, lastDurationMs: 0 }
+      this.#bySection.set(section, counted)
+    }
+    counted.calls += 1
+    counted.bytes += bytes
+    counted.lastDurationMs = durationMs
+    if (error !== undefined) counted.errors[error] = (counted.errors[error] ?? 0) + 1
+  }
+
+  list(): CallStat[] {
+    return [...this.#bySection].map(([section, counted]) => ({
+      endpoint: this.#endpoint,
+      section,
+      ...counted,
+      errors: { ...counted.errors },
+    }))
+  }
+}

@@ -1,0 +1,84 @@
+import type { ApiFailure } from '../../../core/cluster/types.ts'
+import { parseJsonObject } from '../../../core/json.ts'
+import type { RawResponse } from './connection.ts'
+
+/** An error response. Its message is meant to follow the name of the endpoint. */
+export type ErrorResponse = { readonly code: ApiFailure; readonly sentence: string }
+
+const MAX_MESSAGE_LENGTH = 300
+
+/**
+ * Classifies a response other than 200. pveproxy puts the error text into the reason phrase and, in most versions, into
+ * `message`. Parameter errors are in `errors`. Secrets are redacted from the text.
+ */
+export function refusalOf(
+  answer: RawResponse,
+  method: 'GET' | 'POST' | 'PUT' | 'DELETE',
+  redact: (text: string) => string,
+): ErrorResponse {
+  const { status } = answer
+  // Secrets are redacted before truncation, because a partial secret would no longer be recognized.
+  const words = sanitizeText(redact(errorTextOf(answer)))
+  if (status === 401) return refusal('unauthorized', 'does not accept the credentials', words)
+  if (status === 403) return forbidden(words)
+  if (status === 404 || status === 501) return refusal('not-supported', 'does not support this call', words)
+  // AnyEvent::HTTP uses these codes when pveproxy cannot reach the node or pvedaemon to which it forwards the call.
+  if (status >= 595 && status <= 599) return refusal('peer-unreachable', 'could not forward the call', words)
+  if (status >= 300 && status < 400) {
+    return refusal(
+      'malformed-answer',
+      `returned a redirect (${status}), so this is not the address of a Proxmox API`,
+      '',
+    )
+  }
+  if (status >= 400 && status < 500) return refusal('rejected', `rejected the call (${status})`, words)
+  if (status >= 500) return serverError(status, words, method)
+  return refusal('malformed-answer', `returned status ${status}, which the Proxmox API never uses`, words)
+}
+
+/** Parses `Permission check failed (/nodes/pve1, Sys.Modify)`, which may also list two privileges separated by `|`. */
+function forbidden(words: string): ErrorResponse {
+  const [, path, privileges] = /\((\/[^,)]*),\s*([A-Za-z.|, ]+)\)/.exec(words) ?? []
+  if (path === undefined || privileges === undefined) return refusal('forbidden', 'does not permit the call', words)
+  const needed = privileges.split(/[|,\s]+/).filter((each) => each !== '')
+  return { code: 'forbidden', sentence: `does not permit the call: it needs ${needed.join(' or ')} on ${path}` }
+}
+
+function serverError(status: number, words: string, method: 'GET' | 'POST' | 'PUT' | 'DELETE'): ErrorResponse {
+  if (/no quorum|not quorate|cluster not ready/i.test(words)) {
+    return refusal('no-quorum', 'has no quorum', words)
+  }
+  // pmxcfs is read-only without quorum, and a write then fails with nothing more than "permission denied".
+  if (method !== 'GET' && /permission denied/i.test(words)) {
+    return refusal('no-quorum', 'could not write, probably for lack of quorum', words)
+  }
+  if (/binary not installed|not (?:fully )?initiali[sz]ed|rados_connect failed - No such file/i.test(words)) {
+    return refusal('not-supported', 'does not have this feature', words)
+  }
+  if (/migrated to rules/i.test(words)) return refusal('not-supported', 'no longer has this feature', words)
+  if (/hostname lookup .* failed|no such (?:cluster )?node|Configuration file .* does not exist/i.test(words)) {
+    return refusal('not-found', 'cannot find the node or guest', words)
+  }
+  return refusal('server-error', `returned status ${status}`, words)
+}
+
+function refusal(code: ApiFailure, sentence: string, words: string): ErrorResponse {
+  return { code, sentence: words === '' ? sentence : `${sentence}: ${words}` }
+}
+
+function errorTextOf({ reason, text }: RawResponse): string {
+  const body = parseJsonObject(text)
+  const message = typeof body?.message === 'string' ? body.message : reason
+  const errors = body?.errors
+  const details =
+    typeof errors === 'object' && errors !== null
+      ? Object.entries(errors).map(([name, why]) => `${name}: ${String(why)}`)
+      : []
+  return [message, ...details].join('; ')
+}
+
+/** Reduces untrusted text to a single line of limited length without control characters. */
+export function sanitizeText(text: string): string {
+  const line = text.replace(/[\p{Cc}\s]+/gu, ' ').replace(/^[\s;]+|[\s;]+$/g, '')
+  return line.length > MAX_MESSAGE_LENGTH ? `${line.slice(0, MAX_MESSAGE_LENGTH)}...` : line
+}

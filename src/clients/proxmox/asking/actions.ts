@@ -1,0 +1,191 @@
+import { durationText } from '../../../core/phrase.ts'
+import { failure } from '../../../core/result.ts'
+import type { ActionOf, ClusterAction } from '../../../core/state/features/cluster-actions.ts'
+import { elapsedMs } from '../../../core/time.ts'
+import type { ApiOutcome, TaskOutcome } from '../../../ports/cluster.ts'
+import type { ClusterActionOutcome } from '../../../ports/write-access.ts'
+import type { ApiRequest } from '../api/request.ts'
+import { readTaskEnd } from '../reading/task-end.ts'
+import type { ClusterClient } from './cluster-client.ts'
+import { explainTask } from './queries.ts'
+
+/** The timeout for starting a guest. pvedaemon itself allows several minutes for a VM with much memory. */
+const START_LIMIT_MS = 600_000
+/** The extra time to wait after the shutdown timeout of a guest. */
+const STOP_SLACK_MS = 60_000
+/** This is the longest migration timeout that can be configured. The caller's signal ends the wait sooner. */
+const MIGRATION_LIMIT_MS = 86_400_000
+
+/** Performs an action through the API, and waits for its task if it starts one. */
+export async function act(
+  cluster: ClusterClient,
+  action: ClusterAction,
+  signal?: AbortSignal,
+): Promise<ClusterActionOutcome> {
+  const send = async (requests: readonly ApiRequest[], node?: string): Promise<ClusterActionOutcome> => {
+    for (const request of requests) {
+      const outcome = await write(cluster, node, request, signal)
+      if (!outcome.ok) return outcome
+    }
+    return { ok: true, value: undefined }
+  }
+  switch (action.do) {
+    case 'quiet-ha':
+    case 'arm-ha':
+      return (action.way === 'disarm' ? tooOldToDisarm(cluster) : undefined) ?? send(haRequests(action))
+    case 'ceph-flags':
+      return send(action.flags.map((flag) => put('/cluster/ceph/flags/{flag}', { flag, value: action.set ? 1 : 0 })))
+    case 'start-guest':
+    case 'stop-guest':
+      return actOnGuest(cluster, action, signal)
+    case 'migrate-guest':
+      return migrate(cluster, action, signal)
+    // The request goes to the node itself first, which does not need quorum for it.
+    case 'shutdown-node':
+      return send([post('/nodes/{node}/status', { node: action.node, command: 'shutdown' })], action.node)
+    // Any other node sends the packet, because the target node is off.
+    case 'wake':
+      return send([post('/nodes/{node}/wakeonlan', { node: action.node })])
+    case 'replicate':
+      return send(
+        [post('/nodes/{node}/replication/{id}/schedule_now', { node: action.node, id: action.job })],
+        action.node,
+      )
+  }
+}
+
+/**
+ * Returns a failure if any node is too old to disarm HA, because a single old manager would ignore the request. The
+ * feature came with pve-ha-manager 5.1.3, which 9.1 gets as an update, so it is detected by the `fencing` entry of the
+ * HA status (PVE/API2/HA/Status.pm) instead of the release. If the HA status was not read, the call is simply tried.
+ */
+function tooOldToDisarm(cluster: ClusterClient): ClusterActionOutcome | undefined {
+  const old = Object.values(cluster.views().views).find(({ ha }) => ha?.value.armed === 'unknown')
+  if (old === undefined) return undefined
+  const has = old.version === undefined ? '' : ` (Proxmox VE ${old.version.value.version})`
+  const sentence = `Disarming HA through the API needs pve-ha-manager 5.1.3 or later, which ${old.node}${has} does not have. It comes with Proxmox VE 9.2, and with the updates of 9.1.`
+  return failure('not-supported', sentence)
+}
+
+function haRequests(action: ActionOf<'quiet-ha' | 'arm-ha'>): readonly ApiRequest[] {
+  if (action.way === 'ignore') {
+    return action.services.map(({ sid, request }) =>
+      put('/cluster/ha/resources/{sid}', { sid, state: action.do === 'quiet-ha' ? 'ignored' : request }),
+    )
+  }
+  if (action.do === 'arm-ha') return [post('/cluster/ha/status/arm-ha')]
+  return [post('/cluster/ha/status/disarm-ha', { 'resource-mode': action.mode ?? 'ignore' })]
+}
+
+/** Starts or stops a guest and waits for the task. Starting a guest that is already running makes the task fail. */
+async function actOnGuest(
+  cluster: ClusterClient,
+  action: ActionOf<'start-guest' | 'stop-guest'>,
+  signal?: AbortSignal,
+): Promise<ClusterActionOutcome> {
+  const { guest, node } = action
+  const [, type, vmid] = /^(qemu|lxc)\/([1-9]\d{2,8})$/.exec(guest) ?? []
+  if (type === undefined) return failure('not-found', `${guest} is not a guest ID such as qemu/100 or lxc/101.`)
+  const order: GuestRequest = (verb, more) => {
+    const request = post(`/nodes/{node}/${type}/{vmid}/status/${verb}`, { node, vmid: Number(vmid), ...more })
+    return write(cluster, node, request, signal)
+  }
+  const isStart = action.do === 'start-guest'
+  const task = await (isStart ? order('start') : requestStop(order, action))
+  if (!task.ok) return task
+  return waitForTask(cluster, String(task.value), isStart ? START_LIMIT_MS : action.timeoutMs + STOP_SLACK_MS, signal)
+}
+
+/**
+ * Migrates a guest with `migrate_vm` (qemu-server 9.2.6, pve-container 6.1.10). Replicated disks need
+ * `with-local-disks` too. The caller decides whether other disks may be copied.
+ */
+async function migrate(
+  cluster: ClusterClient,
+  { guest, node, target, timeoutMs }: ActionOf<'migrate-guest'>,
+  signal?: AbortSignal,
+): Promise<ClusterActionOutcome> {
+  const [type, vmid] = guest.split('/')
+  const how =
+    type === 'lxc' ? { restart: 1, timeout: Math.ceil(timeoutMs / 1_000) } : { online: 1, 'with-local-disks': 1 }
+  const request = post(`/nodes/{node}/${type}/{vmid}/migrate`, { node, vmid: Number(vmid), target, ...how })
+  const task = await write(cluster, node, request, signal)
+  return task.ok ? waitForTask(cluster, String(task.value), MIGRATION_LIMIT_MS, signal) : task
+}
+
+type GuestRequest = (verb: 'start' | 'shutdown' | 'stop', more?: ApiRequest['params']) => Promise<ApiOutcome<unknown>>
+
+async function requestStop(
+  order: GuestRequest,
+  { force, timeoutMs }: ActionOf<'stop-guest'>,
+): Promise<ApiOutcome<unknown>> {
+  if (force !== true) return order('shutdown', { timeout: Math.max(1, Math.round(timeoutMs / 1_000)), forceStop: 1 })
+  // A pending shutdown holds the guest's lock. Since 8.2, this parameter cancels it first (PVE/API2/Qemu.pm).
+  const outcome = await order('stop', { 'overrule-shutdown': 1 })
+  // Older versions reject that parameter.
+  return !outcome.ok && outcome.code === 'rejected' ? order('stop') : outcome
+}
+
+/** Sends a write request, preferring the endpoint of `node`. */
+export async function write(
+  cluster: ClusterClient,
+  node: string | undefined,
+  request: ApiRequest,
+  signal?: AbortSignal,
+): Promise<ApiOutcome<unknown>> {
+  const outcome = await cluster.ask('write', node, (endpoint) => endpoint.call(request, { section: 'action', signal }))
+  return outcome.ok ? { ok: true, value: outcome.value.data } : outcome
+}
+
+function post(path: string, params?: ApiRequest['params']): ApiRequest {
+  return { method: 'POST', path, params }
+}
+
+function put(path: string, params: ApiRequest['params']): ApiRequest {
+  return { method: 'PUT', path, params }
+}
+
+const TASK_PATH = '/nodes/{node}/tasks/{upid}/status'
+const TASK_POLL_MS = 1_000
+const MAX_TASK_POLL_MS = 5_000
+
+/**
+ * Polls a task until it ends, first every second and then less often. Failed polls are retried, because the task
+ * continues even if its node is unreachable. After `limitMs` the task may still be running. The status of a failed task
+ * includes the reason from its log.
+ */
+export async function waitForTask(
+  cluster: ClusterClient,
+  upid: string,
+  limitMs: number,
+  signal?: AbortSignal,
+): Promise<ApiOutcome<TaskOutcome>> {
+  const node = upid.split(':')[1] ?? ''
+  if (!upid.startsWith('UPID:') || node === '') {
+    return failure('malformed-answer', 'The reply to the action is not a task ID (UPID:...).')
+  }
+  const began = cluster.clock.now()
+  let last = ''
+  for (let pauseMs = TASK_POLL_MS; ; pauseMs = Math.min(MAX_TASK_POLL_MS, pauseMs * 1.5)) {
+    const outcome = await cluster.ask('read', node, (endpoint) =>
+      endpoint.call({ method: 'GET', path: TASK_PATH, params: { node, upid } }, { section: 'task-status', signal }),
+    )
+    if (signal?.aborted === true) return failure('aborted', `The wait for task ${upid} was cancelled.`)
+    if (outcome.ok) {
+      const end = readTaskEnd(upid, outcome.value.data)
+      if (end === undefined) return failure('malformed-answer', `The response about task ${upid} has no status.`)
+      if (end !== 'running') {
+        const exitStatus = end.ok ? end.exitStatus : await explainTask(cluster, upid, end.exitStatus, signal)
+        return { ok: true, value: { ...end, exitStatus } }
+      }
+    } else if (outcome.code === 'forbidden' || outcome.code === 'aborted') return outcome
+    last = outcome.ok ? '' : ` The last status check failed: ${outcome.sentence}`
+    if (elapsedMs(began, cluster.clock.now()) >= limitMs) {
+      return failure(
+        'timeout',
+        `The task ${upid} had not ended after ${durationText(limitMs)} and may still be running.${last}`,
+      )
+    }
+    await cluster.clock.sleep(pauseMs, signal)
+  }
+}

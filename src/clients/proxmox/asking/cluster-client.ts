@@ -1,0 +1,53 @@
+import type { ApiFailure, ClusterViews } from '../../../core/cluster/types.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { ApiOutcome } from '../../../ports/cluster.ts'
+import type { CallFailure, CallOutcome, Endpoint } from '../api/endpoint.ts'
+
+/** The access to a cluster that on-demand queries and actions need. */
+export type ClusterClient = {
+  readonly clock: Clock
+  /**
+   * Sends a call to the endpoint of `node` if there is one, and falls back to the others, preferring those with quorum.
+   */
+  readonly ask: <T>(
+    kind: 'read' | 'write',
+    node: string | undefined,
+    call: (endpoint: Endpoint) => Promise<CallOutcome<T>>,
+  ) => Promise<ApiOutcome<T>>
+  readonly views: () => ClusterViews
+}
+
+/**
+ * These failures are worth retrying on another endpoint. Missing permissions and objects are the same on every node.
+ */
+const FAILOVER_CODES: ReadonlySet<ApiFailure> = new Set([
+  'unreachable',
+  'timeout',
+  'tls',
+  'fingerprint-mismatch',
+  'unauthorized',
+  'malformed-answer',
+  'peer-unreachable',
+  'no-quorum',
+  'server-error',
+])
+const MAX_TRIES = 3
+
+/**
+ * Tries the endpoints in turn until one responds, each with its own timeout. A write is retried only if it certainly
+ * did not arrive. If all fail, it returns the failure of the first, which is the preferred endpoint.
+ */
+export async function callWithFailover<T>(
+  endpoints: readonly Endpoint[],
+  kind: 'read' | 'write',
+  call: (endpoint: Endpoint) => Promise<CallOutcome<T>>,
+): Promise<CallOutcome<T> | undefined> {
+  let first: CallFailure | undefined
+  for (const endpoint of endpoints.slice(0, MAX_TRIES)) {
+    const outcome = await call(endpoint)
+    if (outcome.ok) return outcome
+    first ??= outcome
+    if (!FAILOVER_CODES.has(outcome.code) || (kind === 'write' && outcome.mayHaveArrived)) return outcome
+  }
+  return first
+}

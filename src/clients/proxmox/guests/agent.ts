@@ -1,0 +1,77 @@
+import { failure } from '../../../core/result.ts'
+import { elapsedMs } from '../../../core/time.ts'
+import type { Vm, VmOutcome } from '../../../ports/vms.ts'
+import { sanitizeText } from '../api/refusals.ts'
+import type { ApiRequest } from '../api/request.ts'
+import type { ClusterClient } from '../asking/cluster-client.ts'
+import { flag, maybeNumber, type Row, row, text } from '../reading/loose.ts'
+
+/** Responses are limited in size because the guest controls its agent and may not be trusted. */
+const MAX_ANSWER_BYTES = 64 * 1024
+const MAX_RUN_MS = 60_000
+const RUN_POLL_MS = 500
+
+/**
+ * A client for the guest agent of one VM. See PVE/API2/Qemu/Agent.pm and PVE/QemuServer/Agent.pm in qemu-server 7.4-7
+ * and 9.2.6.
+ */
+export class GuestAgent {
+  readonly #cluster: ClusterClient
+  readonly #vm: Vm
+  readonly #signal: AbortSignal
+
+  constructor(cluster: ClusterClient, vm: Vm, signal: AbortSignal) {
+    this.#cluster = cluster
+    this.#vm = vm
+    this.#signal = signal
+  }
+
+  async call(method: 'GET' | 'POST', command: string, more?: ApiRequest['params']): Promise<VmOutcome<Row>> {
+    const { node, vmid } = this.#vm
+    const request = { method, path: `/nodes/{node}/qemu/{vmid}/agent/${command}`, params: { node, vmid, ...more } }
+    const options = { section: 'agent', signal: this.#signal, maxBytes: MAX_ANSWER_BYTES }
+    // The call is sent as a write so that it is not retried, because an unresponsive agent blocks a pvedaemon worker
+    // for 3 s each time.
+    const outcome = await this.#cluster.ask('write', node, (endpoint) => endpoint.call(request, options))
+    if (outcome.ok) return { ok: true, value: row(outcome.value.data) ?? {} }
+    // Proxmox returns status 500 for all of these errors, so only the text distinguishes them.
+    const { sentence } = outcome
+    const error = /Agent error: (.*)/.exec(sentence)?.[1]
+    if (error !== undefined) return failure('agent-error', `The guest agent says: ${error}`)
+    if (sentence.includes('No QEMU guest agent configured')) {
+      return failure('agent-missing', `The VM has no guest agent: install it, and run qm set ${vmid} --agent 1.`)
+    }
+    const noReply = sentence.includes('QEMU guest agent is not running')
+    return noReply ? failure('agent-no-reply', 'The guest agent is not responding.') : outcome
+  }
+
+  /** Reads a file in the guest. The value is undefined if the file does not exist. */
+  async read(file: string): Promise<VmOutcome<string | undefined>> {
+    const outcome = await this.call('GET', 'file-read', { file })
+    if (outcome.ok) return { ok: true, value: text(outcome.value.content).trim() }
+    const isAbsent = outcome.code === 'agent-error' && outcome.sentence.includes('No such file')
+    return isAbsent ? { ok: true, value: undefined } : outcome
+  }
+
+  /**
+   * Runs a shell script and returns its output. The script goes to standard input, because `command` is a string in
+   * Proxmox VE 7 and an array from 8 on, and only a single word is valid as both.
+   */
+  async run(script: string): Promise<VmOutcome<string>> {
+    const { clock } = this.#cluster
+    const input = `export PATH=/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C\n${script}\n`
+    const started = await this.call('POST', 'exec', { command: '/bin/sh', 'input-data': input })
+    if (!started.ok) return started
+    const began = clock.now()
+    while (elapsedMs(began, clock.now()) < MAX_RUN_MS) {
+      const status = await this.call('GET', 'exec-status', { pid: maybeNumber(started.value.pid) })
+      if (!status.ok) return failure('timeout', `The result of the command is unknown. ${status.sentence}`)
+      const { exited, exitcode, 'out-data': out, 'err-data': err } = status.value
+      if (maybeNumber(exitcode) === 0) return { ok: true, value: text(out) }
+      if (flag(exited))
+        return failure('agent-error', `The command failed in the guest: ${sanitizeText(text(err).slice(-300))}`)
+      await clock.sleep(RUN_POLL_MS, this.#signal)
+    }
+    return failure('timeout', 'The command has not finished in the guest after a minute.')
+  }
+}

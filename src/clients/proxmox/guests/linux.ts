@@ -1,0 +1,99 @@
+import { failure } from '../../../core/result.ts'
+import type { GuestBoot, GuestInspection } from '../../../core/state/features/guests.ts'
+import type { VmOutcome } from '../../../ports/vms.ts'
+import { sanitizeText } from '../api/refusals.ts'
+import type { GuestAgent } from './agent.ts'
+
+// This file reads state and runs scripts in a Linux guest. test/peers/guest-watchdog.test.ts tests it on Debian's
+// kernel.
+
+const TIMERS = '/sys/class/watchdog'
+/** The watchdog of the q35 chipset, or softdog, may be numbered before the i6300esb. */
+const TIMER_NAMES = ['watchdog0', 'watchdog1', 'watchdog2']
+/** The WDIOF_CARDRESET bit in `bootstatus`. */
+const CARD_RESET = 32
+/** The `max_timeout` of the i6300esb driver. */
+const MAX_TIMEOUT_S = 2046
+const MAX_LISTED = 8
+
+export async function readBoot(agent: GuestAgent, known?: GuestBoot): Promise<VmOutcome<GuestBoot>> {
+  const read = await agent.read('/proc/sys/kernel/random/boot_id')
+  if (!read.ok) return read
+  const id = read.value ?? ''
+  if (!/^[0-9a-f-]{36}$/.test(id)) return failure('agent-error', 'The guest does not run Linux.')
+  const timer = known?.id === id && known.timer ? ({ ok: true, value: known.timer } as const) : await findTimer(agent)
+  if (!timer.ok) return timer
+  if (timer.value === undefined) return { ok: true, value: { id } }
+  const state = await agent.read(`${TIMERS}/${timer.value.name}/state`)
+  return state.ok ? { ok: true, value: { id, timer: { ...timer.value, active: state.value === 'active' } } } : state
+}
+
+type Timer = Omit<NonNullable<GuestBoot['timer']>, 'active'>
+
+async function findTimer(agent: GuestAgent): Promise<VmOutcome<Timer | undefined>> {
+  for (const name of TIMER_NAMES) {
+    const identity = await agent.read(`${TIMERS}/${name}/identity`)
+    if (!identity.ok) return identity
+    if (identity.value?.startsWith('i6300ESB')) return readTimer(agent, name)
+    if (identity.value !== undefined) continue
+    const exists = await agent.read(`${TIMERS}/${name}/dev`)
+    if (!exists.ok) return exists
+    if (exists.value === undefined) break
+    return failure('agent-error', 'Its kernel does not show the state of watchdogs (CONFIG_WATCHDOG_SYSFS).')
+  }
+  return { ok: true, value: undefined }
+}
+
+async function readTimer(agent: GuestAgent, name: string): Promise<VmOutcome<Timer>> {
+  const status = await agent.read(`${TIMERS}/${name}/bootstatus`)
+  if (!status.ok) return status
+  const timeout = await agent.read(`${TIMERS}/${name}/timeout`)
+  if (!timeout.ok) return timeout
+  const timeoutS = Number(timeout.value)
+  if (!Number.isInteger(timeoutS) || timeoutS < 1 || timeoutS > MAX_TIMEOUT_S) {
+    return failure('agent-error', 'The guest reports an invalid watchdog timeout.')
+  }
+  return { ok: true, value: { name, timeoutS, causedBoot: (Number(status.value) & CARD_RESET) !== 0 } }
+}
+
+/** This script only reads. In particular, it never opens the watchdog device, which would start the timer. */
+export const INSPECT_SCRIPT = String.raw`echo "kernel $(uname -r)"
+if [ -d /sys/module/i6300esb ]; then echo 'module loaded'
+elif grep -qs '/i6300esb\.ko' "/lib/modules/$(uname -r)/modules.dep"; then echo 'module available'
+else echo 'module missing'; fi
+grep -lsE '^[[:space:]]*(blacklist|install)[[:space:]]+i6300esb([[:space:]]|$)' \
+  /etc/modprobe.d/*.conf /run/modprobe.d/*.conf /lib/modprobe.d/*.conf </dev/null | sed 's/^/blacklist /'
+# shellcheck disable=SC2012
+ls -l /proc/[0-9]*/fd 2>/dev/null |
+  awk -F/ '/^\/proc\// { pid = $3 } / -> \/dev\/watchdog[0-9]*$/ { print pid, $NF }' |
+  while read -r pid timer; do echo "feeder $timer $(cat "/proc/$pid/comm")"; done`
+
+export function readInspection(output: string): GuestInspection | undefined {
+  const lines = output.split('\n')
+  const values = (key: string) =>
+    lines
+      .flatMap((line) => (line.startsWith(`${key} `) ? [sanitizeText(line.slice(key.length))] : []))
+      .slice(0, MAX_LISTED)
+  const [kernel] = values('kernel')
+  const module = (['loaded', 'available', 'missing'] as const).find((each) => each === values('module')[0])
+  if (kernel === undefined || module === undefined) return undefined
+  const feeders = values('feeder').map((value) => {
+    const [timer = '', ...program] = value.split(' ')
+    return { timer: timer === 'watchdog' ? 'watchdog0' : timer, program: program.join(' ') }
+  })
+  return { kernel, module, blacklists: values('blacklist'), feeders }
+}
+
+/**
+ * Returns a script that crashes the guest's kernel. It unloads kdump and sets `kernel.panic` until the next boot,
+ * because either could restart the guest without its watchdog. The panic is delayed so that the agent can still report
+ * the exit code.
+ */
+export function hangScript(fallbackS: number): string {
+  return `set -e
+[ -w /proc/sysrq-trigger ] || { echo '/proc/sysrq-trigger is not writable' >&2; exit 1; }
+if grep -qsx 1 /sys/kernel/kexec_crash_loaded; then kexec -p -u || kexec -s -p -u; fi
+echo ${fallbackS} >/proc/sys/kernel/panic
+sync
+(sleep 2; sync; echo c >/proc/sysrq-trigger) </dev/null >/dev/null 2>&1 &`
+}

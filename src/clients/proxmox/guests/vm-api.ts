@@ -1,0 +1,60 @@
+import { FEED_SCRIPT } from '../../../core/guests/setup.ts'
+import { failure } from '../../../core/result.ts'
+import type { Vm, VmOutcome } from '../../../ports/vms.ts'
+import type { WritableVms } from '../../../ports/write-access.ts'
+import type { ApiRequest } from '../api/request.ts'
+import { waitForTask } from '../asking/actions.ts'
+import type { ClusterClient } from '../asking/cluster-client.ts'
+import { row, rows, text } from '../reading/loose.ts'
+import { readVmSample, readWatchdogSettings } from '../reading/vms.ts'
+import { GuestAgent } from './agent.ts'
+import { hangScript, INSPECT_SCRIPT, readBoot, readInspection } from './linux.ts'
+
+const RESET_LIMIT_MS = 60_000
+
+/** Wraps the watchdog and reset calls of PVE/API2/Qemu.pm (qemu-server 9.2.6). `signal` aborts all of them. */
+export function createVmApi(cluster: ClusterClient, signal: AbortSignal): WritableVms {
+  // Calls are sent as writes so that they are not retried, because every endpoint would forward them to the same node.
+  const send = async (node: string, request: ApiRequest): Promise<VmOutcome> => {
+    const outcome = await cluster.ask('write', node, (endpoint) => endpoint.call(request, { section: 'vms', signal }))
+    return outcome.ok ? { ok: true, value: outcome.value.data } : outcome
+  }
+  const call = (method: ApiRequest['method'], { node, vmid }: Vm, path: string, more?: ApiRequest['params']) =>
+    send(node, { method, path: `/nodes/{node}/qemu/{vmid}/${path}`, params: { node, vmid, ...more } })
+  const agent = (vm: Vm) => new GuestAgent(cluster, vm, signal)
+  return {
+    samples: (node) =>
+      read(send(node, { method: 'GET', path: '/nodes/{node}/qemu', params: { node, full: true } }), (data) =>
+        rows(data)?.flatMap((each) => readVmSample(node, each) ?? []),
+      ),
+    sample: (vm) => read(call('GET', vm, 'status/current'), (data) => readVmSample(vm.node, data)),
+    settings: (vm) => read(call('GET', vm, 'pending'), readWatchdogSettings),
+    setWatchdog(vm, device) {
+      const watchdog = device && `model=${device.model},action=${device.action}`
+      return call('PUT', vm, 'config', watchdog === undefined ? { delete: 'watchdog' } : { watchdog })
+    },
+    async reset(vm) {
+      const task = await call('POST', vm, 'status/reset')
+      if (!task.ok) return task
+      const end = await waitForTask(cluster, text(task.value), RESET_LIMIT_MS, signal)
+      return end.ok && !end.value.ok ? failure('rejected', `The task failed: ${end.value.exitStatus}.`) : end
+    },
+    ping: (vm) => agent(vm).call('POST', 'ping'),
+    systemId: (vm) => read(agent(vm).call('GET', 'get-osinfo'), ({ result }) => text(row(result)?.id)),
+    boot: (vm, known) => readBoot(agent(vm), known),
+    inspect: (vm) => read(agent(vm).run(INSPECT_SCRIPT), readInspection),
+    setUpFeeding: (vm) => agent(vm).run(`set -e\n${FEED_SCRIPT}`),
+    hang: (vm, fallbackS) => agent(vm).run(hangScript(fallbackS)),
+  }
+}
+
+async function read<Data, T>(
+  asked: Promise<VmOutcome<Data>>,
+  parse: (data: Data) => T | undefined,
+): Promise<VmOutcome<T>> {
+  const outcome = await asked
+  if (!outcome.ok) return outcome
+  const value = parse(outcome.value)
+  if (value === undefined) return failure('malformed-answer', 'The response about the VM has an unexpected format.')
+  return { ok: true, value }
+}

@@ -1,0 +1,71 @@
+import type { ApiFailure, Section } from '../../../core/cluster/types.ts'
+
+/**
+ * Sections in one lane are polled sequentially. The lanes run in parallel, so that slow sections do not delay quick
+ * ones.
+ */
+export const LANES = ['quick', 'steady', 'slow'] as const
+export type Lane = (typeof LANES)[number]
+
+type PollSchedule = {
+  readonly lane: Lane
+  /** The interval, either as a multiple of the poll interval or in minutes. */
+  readonly every: { readonly polls: number } | { readonly minutes: number }
+  /**
+   * Marks an expensive section that is the same on every node. It is polled on only one node, which should have quorum.
+   */
+  readonly once?: true
+}
+
+const POLL_SCHEDULES: Readonly<Record<Section, PollSchedule>> = {
+  status: { lane: 'quick', every: { polls: 1 } },
+  resources: { lane: 'quick', every: { polls: 1 } },
+  ha: { lane: 'quick', every: { polls: 1 } },
+  tasks: { lane: 'steady', every: { polls: 2 } },
+  node: { lane: 'steady', every: { polls: 2 } },
+  storage: { lane: 'steady', every: { polls: 2 } },
+  qdevice: { lane: 'steady', every: { polls: 4 } },
+  votes: { lane: 'steady', every: { polls: 4 }, once: true },
+  replication: { lane: 'steady', every: { polls: 4 } },
+  // Each pass reads only the guests that are due.
+  guests: { lane: 'slow', every: { polls: 1 } },
+  ceph: { lane: 'slow', every: { polls: 4 }, once: true },
+  version: { lane: 'slow', every: { minutes: 10 } },
+  backups: { lane: 'slow', every: { minutes: 5 }, once: true },
+  services: { lane: 'slow', every: { minutes: 5 } },
+  certificates: { lane: 'slow', every: { minutes: 60 } },
+  updates: { lane: 'slow', every: { minutes: 60 } },
+}
+
+/** Forbidden and unsupported sections are retried rarely, because they change only when an operator intervenes. */
+const SLOW_RETRY_MS = 600_000
+const SLOW_RETRY_CODES: ReadonlySet<ApiFailure> = new Set(['forbidden', 'not-supported'])
+
+/** After any other failure, a section is retried within this many polls. */
+const RETRY_POLLS = 4
+/** The first poll of these sections is delayed by up to a minute, to avoid a burst of requests at startup. */
+const STAGGERED_SECTIONS: ReadonlySet<Section> = new Set(['services', 'certificates', 'updates', 'backups'])
+const STAGGER_MS = 60_000
+
+export function laneOf(section: Section): Lane {
+  return POLL_SCHEDULES[section].lane
+}
+
+export function isClusterWide(section: Section): boolean {
+  return POLL_SCHEDULES[section].once === true
+}
+
+/** Returns the delay before the first poll of a section. `random` is between 0 and 1. */
+export function initialDelayMs(section: Section, random: number): number {
+  return STAGGERED_SECTIONS.has(section) ? random * STAGGER_MS : 0
+}
+
+/** Returns the milliseconds until the next poll of a section. */
+export function intervalMs(section: Section, pollMs: number, failure?: ApiFailure): number {
+  const { every } = POLL_SCHEDULES[section]
+  const usualMs = 'polls' in every ? every.polls * pollMs : Math.max(every.minutes * 60_000, pollMs)
+  if (failure === undefined) return usualMs
+  // The status keeps its normal interval, because nothing else would show that access has been granted.
+  if (SLOW_RETRY_CODES.has(failure)) return section === 'status' ? usualMs : Math.max(usualMs, SLOW_RETRY_MS)
+  return Math.min(usualMs, RETRY_POLLS * pollMs)
+}

@@ -1,0 +1,89 @@
+import type {
+  ApiVersion,
+  Backups,
+  Ceph,
+  Certificate,
+  ClusterStatus,
+  GuestConfig,
+  HaStatus,
+  NodeStatus,
+  NodeVotes,
+  Replication,
+  Resources,
+  Section,
+  ServiceState,
+  StorageStatus,
+  Task,
+  Updates,
+} from '../../../core/cluster/types.ts'
+import type { QDevice } from '../../../core/state/features/update-observation.ts'
+import type { At } from '../../../core/time.ts'
+import type { ApiResponse, CallFailure, CallOutcome } from '../api/endpoint.ts'
+import type { ApiRequest } from '../api/request.ts'
+
+export type SectionValues = {
+  readonly version: ApiVersion
+  readonly status: ClusterStatus
+  readonly votes: readonly NodeVotes[]
+  readonly qdevice: QDevice
+  readonly ha: HaStatus
+  readonly resources: Resources
+  readonly tasks: readonly Task[]
+  readonly backups: Backups
+  readonly replication: readonly Replication[]
+  readonly node: NodeStatus
+  readonly storage: readonly StorageStatus[]
+  readonly services: readonly ServiceState[]
+  readonly updates: Updates
+  readonly certificates: readonly Certificate[]
+  readonly guests: Readonly<Record<string, GuestConfig>>
+  readonly ceph: Ceph
+}
+
+/** The context that a section reader needs to make its requests. */
+export type PollContext = {
+  /** The name of the polled node, which is empty until its first response. */
+  readonly node: string
+  readonly ask: (request: ApiRequest) => Promise<CallOutcome<ApiResponse>>
+  readonly now: () => At
+  /** The resources that the same node last reported. */
+  readonly resources?: Resources
+}
+
+/**
+ * The result of polling a section. `unchanged` means that no request was needed and the previous value still applies.
+ */
+export type SectionOutcome<T> =
+  | { readonly ok: true; readonly at: At; readonly value: T; readonly partialFailure?: CallFailure }
+  | { readonly ok: true; readonly at: At; readonly unchanged: true }
+  | CallFailure
+
+/** Requests and parses one section of a node's view. Each endpoint has its own reader, so a reader may keep state. */
+export interface SectionReader<S extends Section = Section> {
+  readonly section: S
+  read(asking: PollContext): Promise<SectionOutcome<SectionValues[S]>>
+}
+
+/** Creates a reader that makes a single GET request and parses the response with `read`. */
+export function singleCallReader<S extends Section>(
+  section: S,
+  path: string,
+  read: (data: unknown) => SectionValues[S] | undefined,
+): SectionReader<S> {
+  return {
+    section,
+    read: async ({ node, ask }) => {
+      const answer = await ask({ method: 'GET', path, params: path.includes('{node}') ? { node } : {} })
+      return answer.ok ? readValue(answer.value, path, read(answer.value.data)) : answer
+    },
+  }
+}
+
+export function readValue<T>(answer: ApiResponse, path: string, value: T | undefined): SectionOutcome<T> {
+  return value === undefined ? unexpectedFormat(answer.at, path) : { ok: true, at: answer.at, value }
+}
+
+export function unexpectedFormat(at: At, path: string): CallFailure {
+  const sentence = `The response to GET ${path} does not have the format of Proxmox VE 7.4 to 9.2.`
+  return { ok: false, code: 'malformed-answer', sentence, at, mayHaveArrived: true }
+}

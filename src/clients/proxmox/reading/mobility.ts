@@ -1,0 +1,145 @@
+import type { MigrationConstraints, Volume } from '../../../core/state/features/update-observation.ts'
+import { readGuestConfig } from './guest-config.ts'
+import { flag, parsePropertyString, type Row, row, rows, text } from './loose.ts'
+
+/**
+ * Parses a guest's configuration and `GET .../migrate` (`migrate_vm_precondition` in qemu-server 9.2.6 and
+ * pve-container 6.1.10). For a container, that precheck covers only HA rules and is missing in older versions.
+ */
+export function readMobility(config: unknown, precheck: unknown): MigrationConstraints | undefined {
+  const [given, check, read] = [row(config), row(precheck), readGuestConfig(config)]
+  if (given === undefined || check === undefined || read === undefined) return undefined
+  const disks = rows(check.local_disks) ?? []
+  const unused = Object.entries(given).flatMap(([key, value]) => (/^unused\d+$/.test(key) ? [value] : []))
+  const volumes = [...disks.map(({ volid }) => volid), ...unused]
+  const storages = volumes.flatMap((volume) => /^([\w.-]+):/.exec(text(volume))?.[1] ?? [])
+  // The list also contains the allowed nodes, each as `{}`.
+  const refused = Object.entries(row(check.not_allowed_nodes ?? check['not-allowed-nodes']) ?? {})
+  return {
+    ties: [...deviceBlockers(check), ...disks.flatMap(diskBlockers), ...containerBlockers(given)],
+    storages: [...new Set([...(read.storages ?? []), ...storages])],
+    refusedBy: Object.fromEntries(
+      refused.flatMap(([node, why]) => refusals(row(why) ?? {}).map((each) => [node, each])),
+    ),
+  }
+}
+
+const VOLUME_KEY = /^(?:(?:ide|sata|scsi|virtio|efidisk|tpmstate|mp|unused)\d+|rootfs)$/
+
+/**
+ * Lists the volumes of a guest. For a VM the precheck names those of its snapshots and pending changes. For a container
+ * the caller passes their configurations: `configs` are the current and the pending one.
+ */
+export function readVolumes(
+  type: string,
+  configs: readonly unknown[],
+  snapshots: readonly unknown[],
+  precheck: unknown,
+): readonly Volume[] {
+  const volumes = new Map<string, Volume>()
+  const take = (id: string, hasSnapshot: boolean, replicate: unknown) => {
+    // A pending value such as `local:8` only requests a new volume of that size.
+    const [, storage, name = ''] = /^([A-Za-z][\w.-]*):(?![\d.]+$)(.+)$/.exec(id) ?? []
+    if (storage === undefined) return
+    const known = volumes.get(id)
+    volumes.set(id, {
+      id,
+      storage,
+      content: type === 'lxc' ? 'rootdir' : name.startsWith('iso/') ? 'iso' : 'images',
+      hasSnapshot: hasSnapshot || known?.hasSnapshot === true,
+      replicates: known?.replicates ?? flag(replicate ?? 1),
+    })
+  }
+  const takeAll = (config: unknown, isSnapshot: boolean) => {
+    for (const [key, value] of Object.entries(row(config) ?? {})) {
+      if (!VOLUME_KEY.test(key) || (isSnapshot && key.startsWith('unused'))) continue
+      const { file = '', volume = file, replicate } = parsePropertyString(text(value), 'volume')
+      take(volume, isSnapshot, replicate)
+    }
+  }
+  for (const config of configs) takeAll(config, false)
+  for (const config of snapshots) takeAll(config, true)
+  for (const disk of rows(row(precheck)?.local_disks) ?? []) {
+    const isExempt = flag(disk.is_vmstate) || flag(disk.cdrom)
+    take(text(disk.volid), !isExempt && row(disk.referenced_in_snapshot) !== undefined, disk.replicate)
+  }
+  return [...volumes.values()]
+}
+
+function texts(value: unknown): readonly string[] {
+  return Array.isArray(value) ? value.map(text) : []
+}
+
+/**
+ * Lists the devices that prevent migration. A mapped device can be live-migrated only if its mapping allows it
+ * (`prepare` in PVE/QemuMigrate.pm).
+ */
+function deviceBlockers(check: Row): readonly string[] {
+  const info = row(check['mapped-resource-info']) ?? {}
+  const mapped = texts(check['mapped-resources']).filter((key) => !flag(row(info[key])?.['live-migration']))
+  return [...texts(check.local_resources), ...mapped].map((key) => `local device ${key}`)
+}
+
+function diskBlockers(disk: Row): readonly string[] {
+  const volume = text(disk.volid)
+  if (flag(disk.cdrom)) return /vm-\d+-cloudinit/.test(volume) ? [] : [`local CD ${volume}`]
+  return volume.startsWith('/') ? [`host disk ${volume}`] : []
+}
+
+/**
+ * Lists what ties a container to its node. Proxmox refuses to migrate bind mounts (PVE/LXC/Migrate.pm). It does not
+ * check devices, so such a container migrates and then fails to start.
+ */
+function containerBlockers(config: Row): readonly string[] {
+  const hasRawMount = Array.isArray(config.lxc) && config.lxc.some((entry) => isHostMount(texts(entry)))
+  const ties = Object.entries(config).flatMap(([key, value]) => {
+    const { volume = '', path = volume, shared } = parsePropertyString(text(value), 'volume')
+    if (/^dev\d+$/.test(key)) return isOnEveryNode(path) ? [] : [`local device ${key}`]
+    return /^(?:mp\d+|rootfs)$/.test(key) && volume.startsWith('/') && !flag(shared) ? [`bind mount ${key}`] : []
+  })
+  return hasRawMount ? [...ties, 'a mount from its host (lxc.mount.entry)'] : ties
+}
+
+function isHostMount([key, value = '']: readonly string[]): boolean {
+  return key === 'lxc.mount.entry' && value.startsWith('/') && !isOnEveryNode(value)
+}
+
+function isOnEveryNode(path: string): boolean {
+  return /^\/dev\/(?:net|fuse)\b/.test(path)
+}
+
+/**
+ * Lists why a node cannot take a guest. Node affinity is evaluated separately, because the precheck also blocks
+ * lower-priority nodes that HA does use during maintenance.
+ */
+function refusals(why: Row): readonly string[] {
+  const apart = (rows(why['blocking-ha-resources']) ?? []).filter(({ cause }) => cause !== 'node-affinity')
+  return [
+    ...texts(why.unavailable_storages).map((storage) => `lacks storage ${storage}`),
+    ...texts(why['unavailable-resources']).map((device) => `lacks mapped device ${device}`),
+    ...apart.map(({ sid }) => `runs ${text(sid)}, from which an HA rule keeps it apart`),
+  ]
+}
+
+/**
+ * Returns the nodes to which a strict rule in `GET /cluster/ha/rules` restricts a service (PVE/API2/HA/Rules.pm,
+ * pve-ha-manager 5.2.0). HA ignores a rule that has errors.
+ */
+export function readAllowedNodes(sid: string, rules: unknown): readonly string[] | undefined {
+  const inForce = (rows(rules) ?? []).filter(({ disable, errors }) => !flag(disable) && errors === undefined)
+  return nodesOf(inForce.find(({ strict, resources }) => flag(strict) && text(resources).split(',').includes(sid)))
+}
+
+/**
+ * Returns the nodes of a service's restricted HA group before Proxmox VE 9, from `GET /cluster/ha/resources` and
+ * `/cluster/ha/groups`.
+ */
+export function readGroupAllowedNodes(sid: string, resources: unknown, groups: unknown): readonly string[] | undefined {
+  const name = rows(resources)?.find((resource) => resource.sid === sid)?.group
+  return nodesOf(rows(groups)?.find(({ group, restricted }) => group === name && flag(restricted)))
+}
+
+/** Parses a node list such as `pve1:2,pve2`, and drops the priorities. */
+function nodesOf(rule: Row | undefined): readonly string[] | undefined {
+  return rule && text(rule.nodes).replace(/:\d+/g, '').split(',')
+}

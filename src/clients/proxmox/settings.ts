@@ -1,0 +1,37 @@
+import type { Revealable } from '../../config/secret.ts'
+import type { Pinning } from '../../io/tls/pinning.ts'
+
+export type ProxmoxEndpoint = {
+  /** The address of a single node, such as `https://10.0.0.1:8006`. It must not be shared by several nodes. */
+  readonly url: string
+  /** The expected node name. If a different node responds, the mismatch is reported and its data is ignored. */
+  readonly node?: string
+  /** Overrides the TLS settings of the cluster. */
+  readonly tls?: Pinning
+}
+
+export type ProxmoxAuth =
+  /**
+   * `id` has the form `user@realm!name`. The secret is either the part after `=` or the whole `user@realm!name=secret`.
+   */
+  | { readonly kind: 'token'; readonly id: string; readonly secret: Revealable }
+  /** `username` has the form `user@realm`. This method does not work for a user with two-factor authentication. */
+  | { readonly kind: 'ticket'; readonly username: string; readonly password: Revealable }
+
+/**
+ * The settings of one Proxmox cluster. Only nodes with an endpoint are polled, but `endpoints()` lists the others too.
+ */
+export type ProxmoxSettings = {
+  /** The name by which hosts refer to the cluster in the configuration. */
+  readonly cluster: string
+  readonly endpoints: readonly ProxmoxEndpoint[]
+  readonly auth: ProxmoxAuth
+  /**
+   * The CA or fingerprint to trust. The default is the system's CAs, which reject Proxmox's self-signed certificates.
+   */
+  readonly tls?: Pinning
+  /** The poll interval for data that changes quickly. */
+  readonly pollMs: number
+  /** The timeout for one call, from its start to the last byte of the response. */
+  readonly timeoutMs: number
+}

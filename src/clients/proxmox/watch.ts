@@ -1,0 +1,212 @@
+import type { ClusterViews, Section } from '../../core/cluster/types.ts'
+import { failure } from '../../core/result.ts'
+import type { ClusterAction } from '../../core/state/features/cluster-actions.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type {
+  ApiOutcome,
+  CallStat,
+  EndpointState,
+  GuestLocation,
+  HistoryQuery,
+  JournalQuery,
+} from '../../ports/cluster.ts'
+import type { WritableCluster } from '../../ports/write-access.ts'
+import { type CallOutcome, Endpoint } from './api/endpoint.ts'
+import { Semaphore } from './api/semaphore.ts'
+import { act } from './asking/actions.ts'
+import type { ClusterClient } from './asking/cluster-client.ts'
+import { callWithFailover } from './asking/cluster-client.ts'
+import { fetchMobility } from './asking/mobility.ts'
+import {
+  explainTask,
+  fetchHistory,
+  fetchJournal,
+  fetchPermissions,
+  fetchStorages,
+  fetchWakeAddress,
+  lookAtGuest,
+} from './asking/queries.ts'
+import { restorePoints } from './asking/restore-points.ts'
+import { createVmApi } from './guests/vm-api.ts'
+import { EndpointPoller } from './polling/endpoint-poller.ts'
+import { TaskLogs } from './polling/tasks-section.ts'
+import type { ProxmoxSettings } from './settings.ts'
+import { assignRoles, chooseClusterWidePoller, type EndpointRoles, endpointsOf, viewsOf } from './views.ts'
+
+export type WatchParts = {
+  readonly clock: Clock
+  /** Returns a random number from 0 to 1, which is used to avoid polling all nodes at the same time. */
+  readonly random: () => number
+}
+
+/** The cluster's concurrency limit grows with its endpoints, so that hanging endpoints cannot block the others. */
+const CALLS_PER_ENDPOINT = 4
+
+/** Starts polling a cluster immediately. `close` stops all polling and releases the connections. */
+export function watchCluster(settings: ProxmoxSettings, parts: WatchParts): WritableCluster {
+  const watch = new Watch(settings, parts)
+  watch.start()
+  return watch
+}
+
+class Watch implements WritableCluster {
+  readonly cluster: string
+  readonly pollMs: number
+  readonly #clock: Clock
+  readonly #pollers: readonly EndpointPoller[]
+  readonly #listeners = new Set<() => void>()
+  readonly #client: ClusterClient
+  #views: ClusterViews | undefined
+  #roles: EndpointRoles | undefined
+  #clusterWidePoller: EndpointPoller | undefined
+
+  constructor(settings: ProxmoxSettings, { clock, random }: WatchParts) {
+    this.cluster = settings.cluster
+    this.#clock = clock
+    this.pollMs = settings.pollMs
+    const { auth, tls, timeoutMs } = settings
+    const overall = new Semaphore(CALLS_PER_ENDPOINT * settings.endpoints.length)
+    const logs = new TaskLogs()
+    this.#pollers = settings.endpoints.map((endpoint) => {
+      const api = new Endpoint(endpoint, { clock, auth, timeoutMs, overall, tls })
+      return new EndpointPoller(api, {
+        clock,
+        random,
+        pollMs: settings.pollMs,
+        logs,
+        wanted: (poller) => this.#wanted(poller),
+        changed: () => this.#changed(),
+        configuredNode: endpoint.node,
+      })
+    })
+    this.#client = { clock, ask: (kind, node, call) => this.#ask(kind, node, call), views: () => this.views() }
+  }
+
+  start(): void {
+    for (const poller of this.#pollers) poller.start()
+  }
+
+  async close(): Promise<void> {
+    this.#listeners.clear()
+    await Promise.all(this.#pollers.map((poller) => poller.close()))
+  }
+
+  views(): ClusterViews {
+    this.#views ??= viewsOf(this.cluster, this.#pollers, this.#currentRoles())
+    return this.#views
+  }
+
+  subscribe(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  stats(): readonly CallStat[] {
+    return this.#pollers.flatMap(({ endpoint }) => endpoint.stats())
+  }
+
+  endpoints(): readonly EndpointState[] {
+    return endpointsOf(this.#pollers, this.#currentRoles())
+  }
+
+  async refresh(sections: readonly Section[]): Promise<void> {
+    await Promise.all(this.#pollers.map((poller) => poller.refresh(sections)))
+  }
+
+  journal(node: string, query: JournalQuery, signal?: AbortSignal) {
+    return fetchJournal(this.#client, node, query, signal)
+  }
+
+  history(query: HistoryQuery, signal?: AbortSignal) {
+    return fetchHistory(this.#client, query, signal)
+  }
+
+  permissions(signal?: AbortSignal) {
+    return fetchPermissions(this.#client, signal)
+  }
+
+  wakeAddress(node: string, signal?: AbortSignal) {
+    return fetchWakeAddress(this.#client, node, signal)
+  }
+
+  vms(signal: AbortSignal) {
+    return createVmApi(this.#client, signal)
+  }
+
+  restorePoints(guest: GuestLocation, signal?: AbortSignal) {
+    return restorePoints(this.#client, guest, signal)
+  }
+
+  lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal) {
+    return lookAtGuest(this.#client, guest, node, sinceS, signal)
+  }
+
+  mobility(guest: string, node: string, signal?: AbortSignal, batch?: object) {
+    return fetchMobility(this.#client, guest, node, signal, batch)
+  }
+
+  storages(node: string, signal?: AbortSignal) {
+    return fetchStorages(this.#client, node, signal)
+  }
+
+  explainTask(upid: string, status: string, signal?: AbortSignal) {
+    return explainTask(this.#client, upid, status, signal)
+  }
+
+  act(action: ClusterAction, signal?: AbortSignal) {
+    return act(this.#client, action, signal)
+  }
+
+  #changed(): void {
+    this.#views = undefined
+    this.#roles = undefined
+    for (const listener of this.#listeners) listener()
+  }
+
+  #currentRoles(): EndpointRoles {
+    this.#roles ??= assignRoles(this.#pollers)
+    return this.#roles
+  }
+
+  #wanted(poller: EndpointPoller): { readonly all: boolean; readonly once: boolean } {
+    // The roles are recomputed, because the response that the poller has just received may have changed them.
+    this.#roles = assignRoles(this.#pollers)
+    this.#clusterWidePoller = chooseClusterWidePoller(
+      this.#roles,
+      this.#clusterWidePoller,
+      this.#clock.now(),
+      this.pollMs,
+    )
+    const isActive = poller.node !== undefined && this.#roles.activeByNode.get(poller.node) === poller
+    return { all: isActive, once: this.#clusterWidePoller === poller }
+  }
+
+  async #ask<T>(
+    kind: 'read' | 'write',
+    node: string | undefined,
+    call: (endpoint: Endpoint) => Promise<CallOutcome<T>>,
+  ): Promise<ApiOutcome<T>> {
+    const outcome = await callWithFailover(this.#endpointsByPreference(node), kind, call)
+    if (outcome === undefined) {
+      return failure('unreachable', `No configured endpoint belongs to cluster ${this.cluster}.`)
+    }
+    return outcome.ok ? outcome : failure(outcome.code, outcome.sentence)
+  }
+
+  /**
+   * Orders the endpoints by preference. Responding endpoints come first, led by the node's own and then by those with
+   * quorum.
+   */
+  #endpointsByPreference(node: string | undefined): readonly Endpoint[] {
+    const { foreign } = this.#currentRoles()
+    const rank = (poller: EndpointPoller) => {
+      const there = poller.up ? 0 : 4
+      const own = node !== undefined && poller.node === node ? 0 : 2
+      return there + own + (poller.reads.status?.value.quorate === true ? 0 : 1)
+    }
+    return this.#pollers
+      .filter((poller) => !foreign.has(poller))
+      .toSorted((a, b) => rank(a) - rank(b))
+      .map(({ endpoint }) => endpoint)
+  }
+}

@@ -1,0 +1,85 @@
+import { HOOKS, MAX_RELAY_KEYS, relayResponse } from '../../api/hooks.ts'
+import { type Revealable, SecretMissing } from '../../config/secret.ts'
+import { parseJson } from '../../core/json.ts'
+import { failure } from '../../core/result.ts'
+import { type HttpResponse, httpCall } from '../../io/http-client/call.ts'
+import type { Pinning } from '../../io/tls/pinning.ts'
+import type { KeyState, RelayAnswer, RelayPeer } from '../../ports/relay-peer.ts'
+
+export type RelaySettings = {
+  /** The base URL of the other relay, such as `http://10.0.0.8:8000`. */
+  readonly peer: string
+  /** The secret that both relays share. */
+  readonly token: Revealable
+  readonly tls?: Pinning
+  /** The timeout for one request. */
+  readonly timeoutMs?: number
+}
+
+const TIMEOUT_MS = 5_000
+
+/**
+ * Returns a client that queries the other relay with `POST /relay/states`. An unreachable relay or an invalid response
+ * is a failure.
+ */
+export function relayPeer(settings: RelaySettings): RelayPeer {
+  return { ask: (keys, signal) => queryInBatches(settings, [...new Set(keys)], signal) }
+}
+
+async function queryInBatches(
+  settings: RelaySettings,
+  keys: readonly string[],
+  signal: AbortSignal,
+): Promise<RelayAnswer> {
+  const states: [string, KeyState][] = []
+  for (let from = 0; from < keys.length; from += MAX_RELAY_KEYS) {
+    const some = keys.slice(from, from + MAX_RELAY_KEYS)
+    const answer = await queryStates(settings, some, signal)
+    if (!answer.ok) return answer
+    states.push(...Object.entries(answer.states))
+  }
+  return { ok: true, states: Object.fromEntries(states) }
+}
+
+async function queryStates(
+  settings: RelaySettings,
+  keys: readonly string[],
+  signal: AbortSignal,
+): Promise<RelayAnswer> {
+  const { peer, token, tls, timeoutMs = TIMEOUT_MS } = settings
+  let authorization: string
+  try {
+    authorization = `Bearer ${token.reveal()}`
+  } catch (error) {
+    if (error instanceof SecretMissing) return failure('secret-missing', error.message)
+    throw error
+  }
+  const answer = await httpCall({
+    url: peer.replace(/\/+$/, '') + HOOKS.relay.path,
+    headers: { authorization, 'content-type': 'application/json' },
+    body: JSON.stringify({ keys }),
+    timeoutMs,
+    signal,
+    tls,
+  })
+  return answer.ok ? parseResponse(answer, keys) : failure(answer.code, answer.sentence)
+}
+
+function parseResponse({ status, text }: HttpResponse, keys: readonly string[]): RelayAnswer {
+  if (status === 401 || status === 403) {
+    return failure('credentials-refused', 'the token was rejected: both relays need the same one')
+  }
+  if (status === 404)
+    return failure('not-found', 'the server has no relay endpoint: check the address and its relay configuration')
+  if (status >= 500) return failure('server-error', `the server returned HTTP ${status}`)
+  if (status !== 200) return failure('rejected', `the server returned HTTP ${status}`)
+  const body = parseJson(text)
+  if (body === undefined) return failure('malformed-answer', 'the response is not JSON')
+  const parsed = relayResponse.safeParse(body)
+  if (!parsed.success) return failure('malformed-answer', 'the response is not from a relay')
+  const { states } = parsed.data
+  // The response is untrusted, so only the requested keys are taken from it. A missing key is unknown to the other
+  // relay.
+  const answered = keys.map((key) => [key, Object.hasOwn(states, key) ? (states[key] as KeyState) : 'unknown'] as const)
+  return { ok: true, states: Object.fromEntries(answered) }
+}

@@ -1,0 +1,64 @@
+import type { NodeCommand } from '../../ports/node-shell.ts'
+
+/** The common start of each script. `refuse` prints a reason and exits without making changes. */
+const BEGIN = `set -u
+LC_ALL=C
+PATH="$PATH:/usr/sbin:/usr/bin:/sbin:/bin"
+export LC_ALL PATH
+refuse() { echo "refused $1"; exit 3; }
+[ "$(id -u)" = 0 ] || refuse 'this needs root'
+`
+
+const HOLDERS = `find /proc/[0-9]*/fd -maxdepth 1 -lname '/dev/watchdog*' -printf '%h\\n' 2>/dev/null`
+
+/**
+ * The scripts that change a node. They are fixed text without external input, and none opens a watchdog device. Each
+ * checks its preconditions again immediately before it acts.
+ */
+export const ACT_SCRIPTS: Readonly<Record<NodeCommand, string>> = {
+  'mask-mux': `${BEGIN}
+systemctl mask watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not mask watchdog-mux'
+echo done
+`,
+  // If it receives SIGTERM while it has no clients, watchdog-mux does a magic close, which stops the timer.
+  'stop-mux': `${BEGIN}
+pid=$(systemctl show -p MainPID --value watchdog-mux.service 2>/dev/null)
+[ -e /run/watchdog-mux.active ] && refuse 'clients are connected to watchdog-mux: stopping it now would reset the node'
+[ "\${pid:-0}" -gt 0 ] || { echo done; exit 0; }
+for folder in $(${HOLDERS} | sort -u); do
+  [ "$folder" = "/proc/$pid/fd" ] || refuse 'another process holds the watchdog device'
+done
+for folder in /sys/class/watchdog/*; do
+  state=; nowayout=
+  { IFS= read -r state <"$folder/state"; } 2>/dev/null
+  { IFS= read -r nowayout <"$folder/nowayout"; } 2>/dev/null
+  [ "$state" = active ] && [ "$nowayout" != 0 ] && refuse 'the device cannot be stopped once it runs (nowayout): stopping watchdog-mux would reset the node'
+done
+[ -e /run/watchdog-mux.active ] && refuse 'clients are connected to watchdog-mux: stopping it now would reset the node'
+systemctl stop watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not stop watchdog-mux'
+echo done
+`,
+  'unload-softdog': `${BEGIN}
+[ -d /sys/module/softdog ] || { echo done; exit 0; }
+[ -z "$(${HOLDERS})" ] || refuse 'a process holds the watchdog device'
+modprobe -r softdog >/dev/null 2>&1 || refuse 'softdog could not be unloaded'
+echo done
+`,
+  'unmask-mux': `${BEGIN}
+systemctl unmask watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not unmask watchdog-mux'
+echo done
+`,
+  // A marker left behind by a crashed watchdog-mux makes a new one exit immediately.
+  'start-mux': `${BEGIN}
+pid=$(systemctl show -p MainPID --value watchdog-mux.service 2>/dev/null)
+[ "\${pid:-0}" -gt 0 ] && { echo done; exit 0; }
+[ -e /run/watchdog-mux.active ] && refuse 'a stale /run/watchdog-mux.active keeps watchdog-mux from starting: restart the node'
+systemctl start watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not start watchdog-mux'
+echo done
+`,
+  // Proxmox itself stops any remaining guests during the shutdown.
+  'shut-down': `${BEGIN}
+systemctl --no-block poweroff >/dev/null 2>&1 || refuse 'systemctl poweroff failed'
+echo done
+`,
+}

@@ -1,0 +1,200 @@
+import { execFileSync, spawnSync } from 'node:child_process'
+import { symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import fc from 'fast-check'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { NODE_COMMANDS } from '../../ports/node-shell.ts'
+import { ACT_SCRIPTS } from './act-scripts.ts'
+import { isAddress, sshArguments } from './arguments.ts'
+import { INSPECT_NODE_SCRIPT } from './inspect-script.ts'
+import { createNodeShell } from './node-shell.ts'
+import { FakeNode } from './testing/fake-node.ts'
+
+let node: FakeNode
+beforeEach(() => {
+  node = new FakeNode().fresh()
+})
+afterEach(() => node.remove())
+
+const settings = () => ({
+  user: 'root',
+  port: 22,
+  keyFile: join(node.root, 'key'),
+  knownHostsFile: join(node.root, 'state', 'ssh', 'known_hosts'),
+  addresses: { pve1: '10.0.0.1', odd: '-oProxyCommand=reboot' },
+})
+const shell = (timeoutMs = 20_000) => createNodeShell('home', settings(), { program: node.ssh, timeoutMs })
+const fails = (words: string, code = 255) => node.program('ssh', `cat >/dev/null; echo '${words}' >&2; exit ${code}`)
+
+describe('inspecting a node', () => {
+  test('an inspection reports the holder of the watchdog device, its module, and the clients', async () => {
+    expect(await shell().look('pve1')).toEqual({
+      ok: true,
+      facts: {
+        root: true,
+        marker: false,
+        deviceNode: true,
+        holders: [{ device: join(node.root, 'dev/watchdog'), pid: 77, command: 'watchdog-mux' }],
+        devices: [{ name: 'watchdog0', identity: 'Software Watchdog', timeoutS: 10, state: 'active', nowayout: false }],
+        modules: [{ name: 'softdog', parameters: { nowayout: '0', soft_margin: '60' } }],
+        units: {
+          'watchdog-mux': { enabled: 'enabled', active: 'active', pid: 77 },
+          'pve-ha-lrm': { enabled: 'enabled', active: 'active', pid: 77 },
+          'pve-ha-crm': { enabled: 'enabled', active: 'active', pid: 77 },
+        },
+        haManagerVersion: '5.1.3',
+      },
+    })
+    node.clients(true)
+    node.put('etc/default/pve-ha-manager', 'WATCHDOG_MODULE="ipmi_watchdog"\n')
+    expect(await shell().look('pve1')).toMatchObject({
+      facts: { marker: true, configuredModule: 'ipmi_watchdog' },
+    })
+    expect(node.commands).toEqual([])
+  })
+
+  // Opening a named pipe blocks until its other end is opened, so the script would hang if it opened the device.
+  test('an inspection opens no watchdog device', async () => {
+    execFileSync('rm', [join(node.root, 'dev/watchdog')])
+    execFileSync('mkfifo', [join(node.root, 'dev/watchdog'), join(node.root, 'dev/watchdog0')])
+    symlinkSync(join(node.root, 'dev/watchdog0'), join(node.root, 'proc/77/fd/4'))
+    const looked = await shell().look('pve1')
+    expect(looked).toMatchObject({ ok: true, facts: { deviceNode: true, holders: [{}, {}] } })
+  })
+
+  test.each([['look', INSPECT_NODE_SCRIPT] as const, ...Object.entries(ACT_SCRIPTS)])(
+    'the script %s uses the device path only in comparisons, and is valid shell',
+    (_, script) => {
+      const places = script.split('\n').filter((line) => line.includes('/dev/watchdog'))
+      for (const line of places)
+        expect(line).toMatch(/-lname '\/dev\/watchdog\*'|for name in \/dev\/watchdog\*; do \[ -e "\$name" \]/)
+      expect(script).not.toMatch(/[<>]\s*["']?\S*\/dev\/(?!null)/)
+      expect(script).not.toMatch(/wdctl|\bcat\b|\bdd\b|\btouch\b|\becho V\b/)
+      expect(spawnSync('sh', ['-n'], { input: script }).status).toBe(0)
+    },
+  )
+})
+
+describe('actions on a node', () => {
+  test('watchdog-mux is stopped only if it has no clients and is the sole holder of a stoppable device', async () => {
+    node.clients(true)
+    expect(await shell().act('pve1', 'stop-mux')).toEqual({
+      ok: false,
+      code: 'refused',
+      sentence: 'pve1 (10.0.0.1) refused: clients are connected to watchdog-mux: stopping it now would reset the node.',
+      mayHaveHappened: false,
+    })
+    node.clients(false)
+    node.put('sys/class/watchdog/watchdog0/nowayout', '1\n')
+    expect(await shell().act('pve1', 'stop-mux')).toMatchObject({ code: 'refused' })
+    node.put('sys/class/watchdog/watchdog0/nowayout', '0\n')
+    node.put('proc/1/fd/x', '')
+    symlinkSync(join(node.root, 'dev/watchdog'), join(node.root, 'proc/1/fd/9'))
+    expect(await shell().act('pve1', 'stop-mux')).toMatchObject({ code: 'refused' })
+    expect(node.commands).toEqual([])
+    execFileSync('rm', [join(node.root, 'proc/1/fd/9')])
+    expect(await shell().act('pve1', 'stop-mux')).toEqual({ ok: true })
+    expect(node.commands).toEqual(['systemctl stop watchdog-mux.service'])
+    expect(await shell().act('pve1', 'stop-mux')).toEqual({ ok: true })
+    expect(node.commands).toHaveLength(1)
+  })
+
+  test('softdog is unloaded only once no process holds the device', async () => {
+    expect(await shell().act('pve1', 'unload-softdog')).toMatchObject({ code: 'refused' })
+    await shell().act('pve1', 'mask-mux')
+    await shell().act('pve1', 'stop-mux')
+    expect(await shell().act('pve1', 'unload-softdog')).toEqual({ ok: true })
+    expect(await shell().look('pve1')).toMatchObject({
+      facts: {
+        deviceNode: false,
+        holders: [],
+        devices: [],
+        modules: [],
+        units: { 'watchdog-mux': { enabled: 'masked', pid: 0 } },
+      },
+    })
+    expect(await shell().act('pve1', 'unload-softdog')).toEqual({ ok: true })
+  })
+
+  test('watchdog-mux is started again unless a stale marker exists', async () => {
+    await shell().act('pve1', 'mask-mux')
+    await shell().act('pve1', 'stop-mux')
+    node.clients(true)
+    expect(await shell().act('pve1', 'start-mux')).toMatchObject({ code: 'refused' })
+    node.clients(false)
+    expect(await shell().act('pve1', 'unmask-mux')).toEqual({ ok: true })
+    expect(await shell().act('pve1', 'start-mux')).toEqual({ ok: true })
+    expect(node.commands.slice(-2)).toEqual([
+      'systemctl unmask watchdog-mux.service',
+      'systemctl start watchdog-mux.service',
+    ])
+  })
+
+  test('every node action requires root', async () => {
+    node.program('id', 'echo 1000')
+    for (const act of NODE_COMMANDS) expect(await shell().act('pve1', act)).toMatchObject({ code: 'refused' })
+    expect(node.commands).toEqual([])
+  })
+})
+
+describe('SSH failures', () => {
+  test.each([
+    ['Host key verification failed.', 'host-key', false],
+    ['root@10.0.0.1: Permission denied (publickey).', 'unauthorized', false],
+    ['ssh: connect to host 10.0.0.1 port 22: Connection refused', 'unreachable', true],
+    ['ssh: connect to host 10.0.0.1 port 22: Connection timed out', 'unreachable', true],
+    ['something new', 'failed', true],
+  ])('the ssh error %s is classified', async (words, code, mayHaveHappened) => {
+    fails(words)
+    expect(await shell().act('pve1', 'stop-mux')).toMatchObject({ ok: false, code, mayHaveHappened })
+    expect(await shell().look('pve1')).toMatchObject({ ok: false, code, mayHaveHappened: false })
+  })
+
+  test('ssh is not run for a node whose address is missing or looks like an option', async () => {
+    for (const name of ['pve9', 'odd', 'toString', '__proto__']) {
+      expect(shell().reaches(name)).toBe(false)
+      expect(await shell().look(name)).toMatchObject({ code: 'not-configured' })
+    }
+  })
+
+  test('a missing ssh, a hanging node, and unexpected or truncated output are each reported as failures', async () => {
+    const nowhere = createNodeShell('home', settings(), { program: '/nowhere/ssh' })
+    expect(await nowhere.look('pve1')).toMatchObject({ code: 'not-installed' })
+    node.program('ssh', 'exec sleep 60')
+    expect(await shell(300).act('pve1', 'mask-mux')).toMatchObject({ code: 'timeout', mayHaveHappened: true })
+    for (const words of ['Welcome!', 'proxmox-watchdog inside 1\nuid 0\nmarker no']) {
+      node.program('ssh', `cat >/dev/null; printf '%s\\n' '${words}'`)
+      expect(await shell().look('pve1')).toMatchObject({ code: 'malformed-answer' })
+    }
+  })
+})
+
+describe('the command line of ssh', () => {
+  test('ssh is run without prompts or configuration files, and the script is not in its arguments', async () => {
+    await shell().look('pve1')
+    const args = node.text('arguments').trimEnd().split('\n')
+    expect(args.slice(0, 2)).toEqual(['-F', '/dev/null'])
+    expect(args).toEqual(
+      expect.arrayContaining(['BatchMode=yes', 'StrictHostKeyChecking=accept-new', 'IdentitiesOnly=yes']),
+    )
+    expect(args).toContain(`UserKnownHostsFile="${settings().knownHostsFile}"`)
+    expect(args.slice(-3)).toEqual(['--', '10.0.0.1', 'sh -s'])
+    expect(node.text('script')).toBe(INSPECT_NODE_SCRIPT)
+  })
+
+  test('the real ssh reads a path with a space, a quote or a % unchanged', () => {
+    const path = "/var/lib/proxmox watchdog/100%/a'b"
+    const args = sshArguments({ ...settings(), knownHostsFile: path, keyFile: '/k' }, '10.0.0.1')
+    const real = spawnSync('ssh', ['-G', ...args.slice(0, -1)], { encoding: 'utf8' })
+    if (real.error !== undefined) return console.warn(`skipped: the real ssh: ${real.error.message}`)
+    expect(real.stderr).toBe('')
+    expect(real.stdout).toMatch(/^batchmode yes$/m)
+    expect(real.stdout).toContain(`userknownhostsfile ${path}\n`)
+  })
+
+  test('no valid address can be mistaken for an option', () => {
+    fc.assert(fc.property(fc.string(), (text) => !isAddress(text) || /^[A-Za-z0-9:]/.test(text)))
+    for (const good of ['10.0.0.1', 'fe80::1%eth0', 'pve1.example.org']) expect(isAddress(good)).toBe(true)
+    for (const bad of ['', '-l', 'root@pve1', 'a b', 'a;b', '$(x)']) expect(isAddress(bad)).toBe(false)
+  })
+})

@@ -1,0 +1,153 @@
+import { closeSync, existsSync, fchownSync, mkdirSync, openSync, statSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { durationText } from '../../core/phrase.ts'
+import type { Result } from '../../core/result.ts'
+import { type ChildOutcome, runChild } from '../../io/process/run-child.ts'
+import type { ShellFailure, ShellFailureCode } from '../../ports/node-shell.ts'
+import { isAddress, sshArguments } from './arguments.ts'
+import type { SshSettings } from './settings.ts'
+
+export type ScriptOptions = {
+  readonly timeoutMs: number
+  readonly signal?: AbortSignal
+  /** The OpenSSH client, given as a path or as a name in PATH. */
+  readonly program?: string
+  readonly maxOutputBytes?: number
+}
+
+const MAX_OUTPUT_BYTES = 256 * 1024
+const REFUSED = 3
+const CONNECTION_FAILED = 255
+
+/**
+ * Runs a POSIX shell script on a node, over a connection of its own. The script is the shell's standard input, so a
+ * command in it that reads input needs `</dev/null`. To refuse before it has changed anything, a script prints
+ * `refused REASON` and exits with 3.
+ */
+export async function runScript(
+  settings: SshSettings,
+  node: string,
+  script: string,
+  { timeoutMs, signal, program = 'ssh', maxOutputBytes = MAX_OUTPUT_BYTES }: ScriptOptions,
+): Promise<Result<{ stdout: string }, ShellFailure>> {
+  const address = addressOf(settings, node)
+  if (address === undefined) {
+    const sentence = `No SSH address is configured for ${node}.`
+    return { ok: false, code: 'not-configured', sentence, mayHaveHappened: false }
+  }
+  const trouble = prepareKnownHosts(settings.knownHostsFile)
+  if (trouble !== undefined) return { ok: false, code: 'failed', sentence: trouble, mayHaveHappened: false }
+  const outcome = await runChild({
+    command: program,
+    args: sshArguments(settings, address),
+    stdin: script,
+    timeoutMs,
+    maxOutputBytes,
+    signal,
+  })
+  return outcome.end.kind === 'exited' && outcome.end.exitCode === 0 && !outcome.timedOut && !outcome.aborted
+    ? { ok: true, stdout: outcome.stdout }
+    : failureOf(node, address, outcome, timeoutMs)
+}
+
+export function addressOf({ addresses }: SshSettings, node: string): string | undefined {
+  const address = Object.hasOwn(addresses, node) ? addresses[node] : undefined
+  return address !== undefined && isAddress(address) ? address : undefined
+}
+
+function failureOf(node: string, address: string, outcome: ChildOutcome, timeoutMs: number): ShellFailure {
+  const { end, stdout, stderr } = outcome
+  const place = `${node} (${address})`
+  if (end.kind === 'not-started') {
+    const code = end.code === 'ENOENT' ? 'not-installed' : end.code === 'ABORTED' ? 'aborted' : 'failed'
+    return { ok: false, code, sentence: `Cannot run SSH to ${place}: ${end.sentence}.`, mayHaveHappened: false }
+  }
+  if (outcome.aborted) {
+    return { ok: false, code: 'aborted', sentence: `The SSH command on ${place} was cancelled.`, mayHaveHappened: true }
+  }
+  if (outcome.timedOut) {
+    const sentence = `The SSH command on ${place} did not finish within ${durationText(timeoutMs)}.`
+    return { ok: false, code: 'timeout', sentence, mayHaveHappened: true }
+  }
+  if (end.kind === 'exited' && end.exitCode === REFUSED) {
+    const why = /^refused (.{1,200})$/m.exec(stdout)?.[1] ?? 'no reason given'
+    return { ok: false, code: 'refused', sentence: `${place} refused: ${sanitizeOutput(why)}.`, mayHaveHappened: false }
+  }
+  if (end.kind === 'exited' && end.exitCode === CONNECTION_FAILED)
+    return connectionFailure(place, sanitizeOutput(stderr))
+  const how =
+    end.kind === 'exited'
+      ? `exited with status ${end.exitCode}`
+      : end.kind === 'signalled'
+        ? `was killed by ${end.signal}`
+        : 'did not exit'
+  const words = sanitizeOutput(stderr)
+  const sentence = `The SSH command on ${place} ${how}${words === '' ? '' : `: ${words}`}.`
+  return { ok: false, code: 'failed', sentence, mayHaveHappened: true }
+}
+
+/** Returns the failure for a script that succeeded without printing the expected output. */
+export function unexpectedOutput(node: string): ShellFailure {
+  const sentence = `Unexpected SSH output from ${node}. Check whether its login shell prints anything.`
+  return { ok: false, code: 'malformed-answer', sentence, mayHaveHappened: true }
+}
+
+/** Creates the directory of the known hosts file. ssh does not create it, and would treat the host as new each time. */
+function prepareKnownHosts(file: string): string | undefined {
+  try {
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
+    const { uid, gid } = statSync(dirname(file))
+    // A command run with sudo must not leave behind a file that the service cannot append to.
+    if (process.getuid?.() === 0 && uid !== 0 && !existsSync(file)) {
+      const made = openSync(file, 'wx', 0o600)
+      fchownSync(made, uid, gid)
+      closeSync(made)
+    }
+    return undefined
+  } catch (error) {
+    const code = (error as NodeJS.ErrnoException).code ?? 'unknown'
+    return `Cannot create the directory of the known hosts file ${file} (${code}).`
+  }
+}
+
+/** Reduces untrusted output to its last 300 characters on a single line. */
+function sanitizeOutput(text: string): string {
+  return text
+    .replaceAll(/[\p{Cc}\p{Cf}\s]+/gu, ' ')
+    .trim()
+    .replace(/\.$/, '')
+    .slice(-300)
+}
+
+/** The error messages that OpenSSH 8 to 10 prints with LC_ALL=C. */
+const SSH_ERRORS: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
+  [
+    /REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed/i,
+    'host-key',
+    'presented a different host key. If it was reinstalled, remove its lines from the known hosts file',
+  ],
+  [
+    /UNPROTECTED PRIVATE KEY|bad permissions/i,
+    'unauthorized',
+    'cannot be reached by SSH because other users can read the private key file. Restrict it with chmod 600',
+  ],
+  [/Permission denied|Too many authentication failures|no mutual signature/i, 'unauthorized', 'rejected the SSH key'],
+  [
+    /Connection refused|timed out|No route to host|Network is unreachable|Could not resolve|Connection (?:closed|reset)|Connection to .* closed/i,
+    'unreachable',
+    'cannot be reached by SSH',
+  ],
+]
+
+/** Classifies exit status 255, which ssh uses for all of its own errors. `place` is the node name with its address. */
+function connectionFailure(place: string, words: string): ShellFailure {
+  for (const [pattern, code, sentence] of SSH_ERRORS) {
+    // A connection can also break while the script is running, so the script may have taken effect.
+    if (pattern.test(words)) {
+      const detail = code === 'unreachable' && words !== '' ? ` (${words})` : ''
+      return { ok: false, code, sentence: `${place} ${sentence}${detail}.`, mayHaveHappened: code === 'unreachable' }
+    }
+  }
+  const sentence = `SSH to ${place} failed${words === '' ? '' : `: ${words}`}.`
+  return { ok: false, code: 'failed', sentence, mayHaveHappened: true }
+}

@@ -1,0 +1,76 @@
+import type { HostFacts, UpgradeUnit } from '../../../core/state/features/update-host.ts'
+import { explainApt, explainHazard } from './apt-failures.ts'
+import { hostProblems, unitOf } from './problems.ts'
+import { firstFew, type ScriptReport } from './report.ts'
+
+const STAGES = new Map([
+  ['wait', 'Waiting for another apt or dpkg'],
+  ['repair', 'Finishing an earlier installation'],
+  ['refresh', 'Refreshing the package lists'],
+  ['download', 'Downloading packages'],
+  ['install', 'Installing packages'],
+])
+
+/** Parses the output of `inspect`. Returns undefined if it is incomplete. */
+export function readFacts(node: string, report: ScriptReport): HostFacts | undefined {
+  const [bootId, runningKernel, nextKernel] = ['boot-id', 'running', 'next'].map((key) => report.one(key))
+  if (!bootId || !runningKernel || !nextKernel) return undefined
+  const [loader, noOneShot, fallbackKernel] = ['loader', 'no-one-shot', 'fallback'].map((key) => report.one(key))
+  return {
+    bootId,
+    boot: {
+      loader: loader === 'grub' || loader === 'systemd-boot' ? loader : 'unknown',
+      runningKernel,
+      nextKernel,
+      pinned: report.has('pinned'),
+      ...(noOneShot && { noOneShot }),
+      ...(fallbackKernel && { fallbackKernel }),
+    },
+    rebootReasons: [
+      ...report.all('reboot-for').map((name) => `new ${name}`),
+      ...(report.all('exists').includes('/run/reboot-required') ? ['/run/reboot-required exists'] : []),
+    ],
+    packagesBusy: report.has('busy'),
+    servicesDown: servicesDown(report),
+    problems: hostProblems(node, report),
+    ...(report.has('upgrade') && { upgrade: readUpgrade(node, report) }),
+  }
+}
+
+function servicesDown(report: ScriptReport): string[] {
+  if (!report.has('unit')) return ['systemd']
+  return [
+    ...['pve-cluster', 'pvedaemon', 'pveproxy', 'pvestatd'],
+    // These services are always enabled, but do not run on a standalone node or while the watchdog is disarmed.
+    ...(report.all('exists').includes('/etc/corosync/corosync.conf') ? ['corosync'] : []),
+    ...(unitOf(report, 'watchdog-mux').masked ? [] : ['pve-ha-lrm', 'pve-ha-crm']),
+  ].filter((name) => unitOf(report, name).enabled && !unitOf(report, name).active)
+}
+
+function readUpgrade(node: string, report: ScriptReport): UpgradeUnit {
+  const state = report.one('upgrade')
+  switch (state) {
+    case 'missing':
+      return { state }
+    case 'running': {
+      const step = report.all('log').findLast((line) => /^(?:Unpacking|Setting up|Processing)/.test(line))
+      return {
+        state,
+        sentence: `${step?.replace(/ \(.*/, '') ?? STAGES.get(report.one('stage') ?? '') ?? 'Preparing'}.`,
+      }
+    }
+    case 'done': {
+      const files = report.all('changed-file')
+      const sentence = `Both you and a package changed ${firstFew(files)} on ${node}. The version not in use is saved as .dpkg-dist (the package's) or .dpkg-old (yours).`
+      return files.length === 0 ? { state } : { state, sentence }
+    }
+    case 'failed': {
+      const log = report.has('log-file') ? ` The log is ${report.one('log-file')}.` : ''
+      return { state, sentence: explainHazard(node, report) ?? explainApt(node, report.all('log')) + log }
+    }
+    default: {
+      const sentence = `The upgrade on ${node} was interrupted: the host restarted or the unit was stopped. Run 'dpkg --configure -a' there.`
+      return { state: 'failed', sentence }
+    }
+  }
+}

@@ -1,0 +1,128 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Result } from '../../../core/result.ts'
+import type { HostAction } from '../../../core/state/features/update-host.ts'
+import { shellWord } from '../../../core/visible.ts'
+import type { ShellFailure } from '../../../ports/node-shell.ts'
+import type { WritableUpdater } from '../../../ports/write-access.ts'
+import { nodeFile } from '../node-files.ts'
+import { runScript, unexpectedOutput } from '../run-script.ts'
+import type { SshSettings } from '../settings.ts'
+import { explainApt } from './apt-failures.ts'
+import { readFacts } from './facts.ts'
+import { readPending } from './pending.ts'
+import { ScriptReport } from './report.ts'
+
+export type UpdaterParts = {
+  /** The OpenSSH client, given as a path or as a name in PATH. */
+  readonly program?: string
+  readonly timeoutMs?: number
+  readonly refreshMs?: number
+}
+
+const MAX_REFRESH_MS = 240_000
+const INSPECT_MS = 55_000
+const CHECK_MS = 295_000
+const ACT_MS = 175_000
+const MAX_OUTPUT_BYTES = 1024 * 1024
+/**
+ * Names of units, kernels and nodes are used in paths and arguments, so they must not look like options or contain
+ * slashes.
+ */
+const NAME = /^[A-Za-z0-9][\w.+~-]{0,199}$/
+
+/**
+ * The shell functions in host-scripts/. They are read at load time, because updating the watchdog's own host may
+ * replace the files.
+ */
+export const HOST_FUNCTIONS = ['prelude', 'apt', 'upgrade', 'boot', 'inspect']
+  .map((name) => readFileSync(join(import.meta.dirname, 'host-scripts', `${name}.sh`), 'utf8'))
+  .concat(nodeFile('lib/next-kernel.sh'))
+  .join('\n')
+
+/** Updates nodes over SSH, with one connection for each call. Nothing has to be installed on them. */
+export function createHostUpdater(cluster: string, settings: SshSettings, parts: UpdaterParts = {}): WritableUpdater {
+  async function call(
+    node: string,
+    words: readonly string[],
+    limitMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<Result<{ report: ScriptReport }, ShellFailure>> {
+    const options = { program: parts.program, timeoutMs: parts.timeoutMs ?? limitMs, maxOutputBytes: MAX_OUTPUT_BYTES }
+    const ran = await runScript(settings, node, script(words), { ...options, signal })
+    if (!ran.ok) return ran
+    const answer = /^--- begin\n(.*)^--- end$/ms.exec(ran.stdout)?.[1]
+    return answer === undefined ? unexpectedOutput(node) : { ok: true, report: new ScriptReport(answer) }
+  }
+
+  return {
+    cluster,
+    async inspect(node, unit, signal) {
+      const answer = badName(unit ? [unit] : []) ?? (await call(node, ['inspect', unit ?? ''], INSPECT_MS, signal))
+      if (!answer.ok) return { ...answer, mayHaveHappened: false }
+      const facts = readFacts(node, answer.report)
+      return facts === undefined ? unexpectedOutput(node) : { ok: true, facts }
+    },
+    async check(node, securityOnly, signal) {
+      const words = ['check', scope(securityOnly), seconds(parts.refreshMs ?? MAX_REFRESH_MS)]
+      const answer = await call(node, words, CHECK_MS, signal)
+      if (!answer.ok) return { ...answer, mayHaveHappened: false }
+      if (!answer.report.has('failed')) return { ok: true, pending: readPending(node, answer.report) }
+      return { ok: false, code: 'failed', sentence: explainApt(node, answer.report.all('log')), mayHaveHappened: false }
+    },
+    async act(node, action, signal) {
+      const names = Object.values(action).filter((value) => typeof value === 'string')
+      const answer = badName(names) ?? (await call(node, command(action), ACT_MS, signal))
+      return answer.ok ? { ok: true } : answer
+    },
+  }
+}
+
+function command(action: HostAction): readonly string[] {
+  switch (action.do) {
+    // This only queues a command for the HA manager (PVE/CLI/ha_manager.pm, pve-ha-manager 5.2.0).
+    case 'maintenance':
+      return [
+        'must',
+        'ha-manager',
+        'crm-command',
+        'node-maintenance',
+        action.enable ? 'enable' : 'disable',
+        action.target,
+      ]
+    case 'upgrade': {
+      const { unit, securityOnly, changedFiles, deadlineMs } = action
+      const upgrade = ['upgrade', unit, scope(securityOnly), changedFiles, seconds(deadlineMs)]
+      return ['start_upgrade', unit, `${HOST_FUNCTIONS}\n${upgrade.map(shellWord).join(' ')}\n`]
+    }
+    case 'try-kernel':
+      return ['try_kernel', action.kernel, action.fallback]
+    case 'end-trial':
+      return ['end_trial']
+    case 'reboot':
+      return ['reboot_from', action.bootId]
+  }
+}
+
+/**
+ * Wraps a command in braces, so that the shell runs nothing of a truncated script. The markers separate its output from
+ * login messages.
+ */
+function script(words: readonly string[]): string {
+  return `{\necho\necho '--- begin'\n${HOST_FUNCTIONS}\n${words.map(shellWord).join(' ')}\necho '--- end'\n} </dev/null\n`
+}
+
+function badName(names: readonly string[]): ShellFailure | undefined {
+  const bad = names.find((name) => !NAME.test(name))
+  if (bad === undefined) return undefined
+  const sentence = `${JSON.stringify(bad)} is not a valid name for a node, a kernel or a unit.`
+  return { ok: false, code: 'refused', sentence, mayHaveHappened: false }
+}
+
+function scope(securityOnly: boolean): string {
+  return securityOnly ? 'security' : 'all'
+}
+
+function seconds(ms: number): string {
+  return String(Math.ceil(ms / 1000))
+}

@@ -1,0 +1,61 @@
+import type { HostProblem, PendingUpgrade } from '../../../core/state/features/update-host.ts'
+import { explainHazard } from './apt-failures.ts'
+import { spaceProblems } from './problems.ts'
+import { firstFew, type ScriptReport } from './report.ts'
+
+/** The initramfs is built on the host, so apt does not include it in its size estimate. */
+const BOOT_MB_PER_KERNEL = 100
+const MB_PER_UNIT: Readonly<Record<string, number>> = { B: 1e-6, kB: 1e-3, MB: 1, GB: 1e3 }
+/** Matches a kernel image, but not a metapackage such as proxmox-kernel-6.14. */
+const KERNEL_PACKAGE = /^(?:(?:proxmox|pve)-kernel|linux-image)-(\d+\.\d+\.\d+.*?)(?:-(?:un)?signed)?$/
+
+/**
+ * Parses the output of `check`, in which apt prints `Inst NAME [FROM] (TO ORIGIN [ARCH])` and `Remv NAME [VERSION]`.
+ */
+export function readPending(node: string, report: ScriptReport): PendingUpgrade {
+  const packages = report.all('Inst').flatMap((line) => {
+    const [, name, from, to] = /^(\S+) (?:\[(\S+)\] )?\((\S+)/.exec(line) ?? []
+    return name && to ? [{ name, ...(from && { from }), to }] : []
+  })
+  const kernels = packages.flatMap(({ name }) => KERNEL_PACKAGE.exec(name)?.[1] ?? [])
+  const next = report.one('next') ?? ''
+  const booted = report.has('pinned') ? next : kernels.reduce(newer, next)
+  const neededMb = {
+    '/var/cache/apt': sizeMb(report, /Need to get ([\d.]+) (\w+)/),
+    '/usr': sizeMb(report, /([\d.]+) (\w+) of additional/),
+    '/boot': kernels.length * BOOT_MB_PER_KERNEL,
+  }
+  return {
+    packages,
+    rebootReasons: [
+      ...(booted === next ? [] : [`kernel ${booted}`]),
+      ...report.all('reboot-for').map((name) => `new ${name}`),
+    ],
+    problems: [...removals(node, report), ...spaceProblems(node, report, neededMb), ...renames(node, report, booted)],
+  }
+}
+
+function removals(node: string, report: ScriptReport): HostProblem[] {
+  const hazard = explainHazard(node, report)
+  if (hazard) return [{ code: 'unsafe-upgrade', blocks: 'upgrade', sentence: hazard }]
+  const names = [...report.rows('Remv'), ...report.rows('Purg')].map(([name = '']) => name)
+  if (names.length === 0) return []
+  return [{ code: 'removals', blocks: 'nothing', sentence: `The upgrade removes ${firstFew(names)} from ${node}.` }]
+}
+
+function renames(node: string, report: ScriptReport, kernel: string): HostProblem[] {
+  const series = (release = '') => release.split('.', 2).join('.')
+  if (!report.has('unpinned') || series(kernel) === series(report.one('running'))) return []
+  const sentence = `Kernel ${series(kernel)} may rename ${firstFew(report.all('unpinned'))} and leave ${node} without a network. Pin the names first, with pve-network-interface-pinning or a systemd .link file.`
+  return [{ code: 'interface-names', blocks: 'nothing', sentence }]
+}
+
+function newer(one: string, other: string): string {
+  const sortable = (release: string) => release.replaceAll(/\d+/g, (digits) => digits.padStart(10, '0'))
+  return sortable(other) > sortable(one) ? other : one
+}
+
+function sizeMb(report: ScriptReport, pattern: RegExp): number {
+  const [, amount = '0', unit = ''] = pattern.exec(report.all('size').join('\n')) ?? []
+  return Number(amount) * (MB_PER_UNIT[unit] ?? 0)
+}

@@ -1,0 +1,125 @@
+import type { HostProblem } from '../../../core/state/features/update-host.ts'
+import { firstFew, type ScriptReport } from './report.ts'
+
+/** The space that must stay free on each file system for dpkg's database and for logs. */
+const MIN_FREE_MB = 50
+
+/** Returns the problems that currently affect upgrading or rebooting a host. */
+export function hostProblems(node: string, report: ScriptReport): HostProblem[] {
+  const found = RULES.flatMap(({ code, blocks, explain }) => {
+    const sentence = explain(node, report)
+    return sentence === false ? [] : [{ code, blocks, sentence }]
+  })
+  return [...spaceProblems(node, report, {}), ...found]
+}
+
+/**
+ * Reports the file systems that lack space. `neededMb` is keyed by directory, and directories on one file system add
+ * up.
+ */
+export function spaceProblems(
+  node: string,
+  report: ScriptReport,
+  neededMb: Readonly<Record<string, number>>,
+): HostProblem[] {
+  return [...Map.groupBy(report.rows('space'), ([, , mount]) => mount)].flatMap(([mount, rows]) => {
+    const free = Math.floor((Number(rows[0]?.[1]) * 1024) / 1e6)
+    const needed = Math.ceil(rows.reduce((sum, [folder = '']) => sum + (neededMb[folder] ?? 0), MIN_FREE_MB))
+    if (free >= needed) return []
+    const sentence = `${node} has ${free} MB free on ${mount} and needs ${needed} MB. Free some space, for example with 'apt-get clean' or 'apt-get autoremove'.`
+    return [{ code: 'disk-full', blocks: 'upgrade', sentence }]
+  })
+}
+
+export function unitOf(report: ScriptReport, name: string) {
+  const [, state, file] = report.rows('unit').find(([id]) => id === name) ?? []
+  return { active: state === 'active', enabled: file === 'enabled', masked: file === 'masked' }
+}
+
+type Rule = Omit<HostProblem, 'sentence'> & { readonly explain: (node: string, report: ScriptReport) => string | false }
+
+const RULES: readonly Rule[] = [
+  {
+    code: 'half-configured',
+    blocks: 'upgrade',
+    explain: (node, report) =>
+      report.has('unfinished') &&
+      `The installation of ${firstFew(report.all('unfinished'))} on ${node} is unfinished. Run 'dpkg --configure -a' there and fix what it reports.`,
+  },
+  {
+    code: 'unattended-upgrades',
+    blocks: 'upgrade',
+    explain: (node, report) =>
+      hasUnattendedUpgrades(report) &&
+      `unattended-upgrades is enabled on ${node} and could restart its services while another host is down. Turn it off with 'dpkg-reconfigure unattended-upgrades'.`,
+  },
+  {
+    code: 'balancer',
+    blocks: 'upgrade',
+    explain: (node, report) =>
+      (unitOf(report, 'proxlb').active || unitOf(report, 'proxlb').enabled) &&
+      `ProxLB on ${node} would move guests back to a drained host. Run 'systemctl disable --now proxlb' there, and enable it again after the update.`,
+  },
+  {
+    code: 'no-initrd',
+    blocks: 'reboot',
+    explain: (node, report) =>
+      report.has('no-initrd') &&
+      `Kernel ${report.one('next')} on ${node} has no initramfs. Run 'update-initramfs -c -k ${report.one('next')}' there.`,
+  },
+  { code: 'dkms', blocks: 'reboot', explain: explainDkms },
+  { code: 'networking', blocks: 'reboot', explain: explainNetworking },
+  {
+    code: 'held',
+    blocks: 'nothing',
+    explain: (node, report) =>
+      report.has('held') &&
+      `${node} has ${firstFew(report.all('held'))} on hold. Held packages are not upgraded; 'apt-mark unhold' releases them.`,
+  },
+]
+
+function hasUnattendedUpgrades(report: ScriptReport): boolean {
+  const settings = report.all('unattended')
+  const timer = unitOf(report, 'apt-daily-upgrade.timer')
+  const hasInterval = settings.some((setting) => /^interval='(?!0?')/.test(setting))
+  return hasInterval && !settings.includes("enable='0'") && (timer.enabled || timer.active)
+}
+
+/**
+ * Explains missing DKMS modules. dkms 3 prints `NAME/VERSION, KERNEL, ARCH: installed`, and dkms 2 uses a comma instead
+ * of the slash. dkms may exit with 0 after an error.
+ */
+function explainDkms(node: string, report: ScriptReport): string | false {
+  const lines = report.all('dkms')
+  const next = report.one('next')
+  if (lines.some((line) => line.startsWith('Error!'))) {
+    return `'dkms status' fails on ${node}, so kernel ${next} may lack drivers. Run it there and fix what it reports.`
+  }
+  const installedFor = (kernel: string | undefined) =>
+    lines
+      .filter((line) => line.includes(`, ${kernel}, `) && line.includes(': installed'))
+      .map((line) => line.replace(/[/,].*/, ''))
+  const missing = installedFor(report.one('running')).filter((name) => !installedFor(next).includes(name))
+  return (
+    missing.length > 0 &&
+    `DKMS has not built ${firstFew(missing)} for kernel ${next} on ${node}. Install that kernel's headers and run 'dkms autoinstall -k ${next}'.`
+  )
+}
+
+function explainNetworking(node: string, report: ScriptReport): string | false {
+  if (!report.has('unit')) return `systemd on ${node} is not responding. Check 'systemctl status' there.`
+  if (!unitOf(report, 'networking').enabled) {
+    const isReplaced = ['systemd-networkd', 'NetworkManager'].some((name) => unitOf(report, name).enabled)
+    return (
+      (unitOf(report, 'networking').active || !isReplaced) &&
+      `${node} would start without a network: networking.service is not enabled. Run 'systemctl enable networking' there.`
+    )
+  }
+  if (report.has('no-interfaces')) {
+    return `${node} would start without a network: /etc/network/interfaces is missing or names no interface. Restore it.`
+  }
+  return (
+    report.all('exists').includes('/etc/network/interfaces.new') &&
+    `${node} has pending network changes that a reboot would apply. Apply or revert them under System > Network.`
+  )
+}

@@ -1,0 +1,76 @@
+import type { DisarmRow } from '../state/features/disarm.ts'
+import { elapsedMs } from '../time.ts'
+import type { NodeWatchdogFacts } from './inspection.ts'
+import { checkDisarm, checkMuxCanStop, isDisarmedByPerson, needsHaDisarm } from './refuse.ts'
+import type { DisarmObservation, DisarmStep, MuxAction } from './types.ts'
+
+/** The maximum age of a node inspection that an action may be based on. */
+export const MAX_INSPECTION_AGE_MS = 15_000
+const STOP_MUX_TIMEOUT_MS = 1_800_000
+
+/**
+ * Returns the next step of a permanent disarm, once HA has released the watchdog: mask watchdog-mux, stop it, unload
+ * softdog, and verify that the device is closed. It acts only if a fresh inspection shows no clients and a device that
+ * can be stopped.
+ */
+export function stepPermanentDisarm(row: DisarmRow, observation: DisarmObservation): DisarmStep {
+  const { inside, now } = observation
+  if (row.settledAt !== undefined) return { do: 'wait', sentence: row.note }
+  if (elapsedMs(row.since, now) > STOP_MUX_TIMEOUT_MS) {
+    const why = inside?.ok === false ? inside.sentence : `It still has clients.`
+    const sentence = `watchdog-mux on ${row.node} could not be stopped in time: ${why} The changes are being rolled back.`
+    return { do: 'turn-back', code: 'not-released', sentence }
+  }
+  if (inside === undefined || elapsedMs(inside.at, now) > MAX_INSPECTION_AGE_MS) return { do: 'look' }
+  if (!inside.ok) return { do: 'wait', sentence: inside.sentence }
+  const { facts } = inside
+  return muxRuns(facts) ? stopMux(row, observation, facts) : verifyDeviceClosed(row, facts)
+}
+
+function stopMux(row: DisarmRow, observation: DisarmObservation, facts: NodeWatchdogFacts): DisarmStep {
+  const { node } = row
+  const no = checkMuxCanStop(node, facts) ?? checkDisarm(row, observation)
+  // Temporary conditions are waited out, which is safe because of how little has been changed on the node so far.
+  if (no !== undefined) {
+    const passes = no.code === 'not-trusted' || no.code === 'ha-transition' || no.code === 'node-away'
+    return passes ? { do: 'wait', sentence: no.sentence } : { do: 'turn-back', ...no }
+  }
+  if (!row.haAsked && needsHaDisarm(observation) && !isDisarmedByPerson(observation)) return { do: 'disarm-ha' }
+  if (facts.marker)
+    return { do: 'wait', sentence: `watchdog-mux on ${node} still has clients. Waiting for them to disconnect.` }
+  if (!isMasked(facts))
+    return muxActionStep('mask-mux', `Masking watchdog-mux on ${node}, so that it stays off after a reboot.`)
+  return muxActionStep('stop-mux', `Stopping watchdog-mux on ${node}: it has no clients.`)
+}
+
+function verifyDeviceClosed({ node }: DisarmRow, facts: NodeWatchdogFacts): DisarmStep {
+  if (!isMasked(facts))
+    return muxActionStep('mask-mux', `Masking watchdog-mux on ${node}, so that it stays off after a reboot.`)
+  const [holder] = facts.holders
+  if (holder !== undefined) {
+    const sentence = `watchdog-mux on ${node} is stopped, but ${holder.command} (PID ${holder.pid}) holds ${holder.device}.`
+    return { do: 'settle', sentence }
+  }
+  const running = facts.devices.find(({ state }) => state === 'active')
+  if (running !== undefined) {
+    const sentence = `${running.name} on ${node} is running, but no process is feeding it. The node will reset when it times out.`
+    return { do: 'wait', sentence }
+  }
+  if (facts.modules.some(({ name }) => name === 'softdog')) {
+    return muxActionStep('unload-softdog', `Unloading softdog on ${node}: the device is closed.`)
+  }
+  const kept = facts.deviceNode ? 'closed and inactive; its driver stays loaded' : 'closed and gone'
+  return { do: 'settle', sentence: `watchdog-mux on ${node} is stopped and masked, and the device is ${kept}.` }
+}
+
+export function muxRuns({ units, holders }: NodeWatchdogFacts): boolean {
+  return (units['watchdog-mux']?.pid ?? 0) > 0 || holders.some(({ command }) => command === 'watchdog-mux')
+}
+
+export function isMasked({ units }: NodeWatchdogFacts): boolean {
+  return /^masked/.test(units['watchdog-mux']?.enabled ?? '')
+}
+
+export function muxActionStep(what: MuxAction, sentence: string): DisarmStep {
+  return { do: 'act', act: what, sentence }
+}

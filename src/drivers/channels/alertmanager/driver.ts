@@ -1,0 +1,104 @@
+import { z } from 'zod'
+import { InMemorySecret } from '../../../config/secret.ts'
+import { duration, secret } from '../../../config/values.ts'
+import { pinning } from '../../../io/tls/pinning.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { SettingsOf } from '../../../ports/settings.ts'
+import { serverAddress, tryDecode } from '../addresses.ts'
+import { invalidShortUrl } from '../short-url.ts'
+
+const MINUTE_MS = 60_000
+const HOUR_MS = 60 * MINUTE_MS
+const MAX_SERVERS = 8
+
+/** The settings that are not secret. They are also used to validate a short URL. */
+const publicSettings = {
+  servers: z
+    .array(serverAddress())
+    .min(1, 'at least one address is expected')
+    .max(MAX_SERVERS)
+    .refine((all) => new Set(all).size === all.length, 'an address is listed twice')
+    .describe(
+      'The URL of each Alertmanager, such as http://10.0.0.5:9093, including any base path. Each one receives ' +
+        'every alert, because Alertmanagers do not share alerts. One that is down catches up later. Do not use a load balancer.',
+    ),
+  user: z
+    .string()
+    .min(1)
+    .max(200)
+    .regex(/^[^:]*$/, 'a user without a colon is expected')
+    .optional()
+    .describe('The user name for basic authentication.'),
+  tls: pinning().optional(),
+  timeout: duration(100, 60_000).default(10_000).describe('The timeout for each server.'),
+  firingFor: duration(2 * MINUTE_MS, 168 * HOUR_MS)
+    .default(5 * MINUTE_MS)
+    .describe(
+      'Firing alerts are pushed every minute. Alertmanager resolves them this long after the last push, for example if the ' +
+        'watchdog was shut down or the channel was removed. Make it longer than the watchdog’s machine takes to reboot.',
+    ),
+}
+
+const publicSchema = z.strictObject(publicSettings)
+
+/** The configuration of an `alertmanager` channel. */
+export const schema = z
+  .strictObject({
+    ...publicSettings,
+    password: secret().optional().describe('The password of `user`, as a secret.'),
+    token: secret('token').optional().describe('Sent as `Authorization: Bearer TOKEN`, instead of user and password.'),
+  })
+  .superRefine(({ user, password, token }, context) => {
+    if ((user === undefined) !== (password === undefined)) {
+      context.addIssue({
+        code: 'custom',
+        path: ['password'],
+        message: 'user and password must be set together',
+      })
+    }
+    if (user !== undefined && token !== undefined) {
+      context.addIssue({
+        code: 'custom',
+        path: ['token'],
+        message: 'set either a token or a user and password, not both',
+      })
+    }
+  })
+
+export type AlertmanagerSettings = SettingsOf<typeof schema>
+
+/** The channel driver for Prometheus Alertmanager, which routes the watchdog's alerts like those from Prometheus. */
+export const alertmanagerDriver = {
+  type: 'alertmanager',
+  schema,
+  // Alertmanager has no rate limit. This limit only spreads out an alert storm.
+  rate: { burst: 100, refillMs: 100 },
+  loops: true,
+  schemes: ['alertmanager', 'alertmanagers'],
+  fromUrl,
+  async create(name, settings) {
+    const { AlertmanagerNotifier } = await import('./notifier.ts')
+    return new AlertmanagerNotifier(name, settings)
+  },
+} satisfies ChannelDriver<AlertmanagerSettings>
+
+/** Parses `alertmanager://user:password@host:9093/path`, which uses http, or `alertmanagers://`, which uses https. */
+export function fromUrl(url: URL): ShortUrlResult<AlertmanagerSettings> {
+  if (url.search !== '' || url.hash !== '') return invalidShortUrl('nothing is expected after the path')
+  if (url.host === '') return invalidShortUrl('the host of an Alertmanager is expected')
+  const user = tryDecode(url.username)
+  const password = tryDecode(url.password)
+  if (user === undefined || password === undefined)
+    return invalidShortUrl('the user or the password is not percent-encoded')
+  if ((user === '') !== (password === '')) return invalidShortUrl('user and password must be set together')
+  const scheme = url.protocol === 'alertmanagers:' ? 'https' : 'http'
+  const parsed = publicSchema.safeParse({
+    servers: [`${scheme}://${url.host}${url.pathname}`],
+    ...(user === '' ? {} : { user }),
+  })
+  if (!parsed.success) return invalidShortUrl(parsed.error.issues.map(({ message }) => message).join('; '))
+  return {
+    ok: true,
+    settings: { ...parsed.data, ...(password === '' ? {} : { password: new InMemorySecret(password) }) },
+  }
+}

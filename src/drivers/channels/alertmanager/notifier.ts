@@ -1,0 +1,285 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { SecretMissing } from '../../../config/secret.ts'
+import { parseJson, parseJsonObject } from '../../../core/json.ts'
+import { type HttpCall, type HttpFailure, type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
+import type { Notifier, ReadBack, SendOutcome, SendRequest, StatefulServer } from '../../../ports/notifier.ts'
+import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from '../outcome.ts'
+import type { AlertmanagerSettings } from './driver.ts'
+import { identityOf, type PostableAlert, toPostableAlerts } from './postable.ts'
+
+type Refused = Extract<SendOutcome, { ok: false }>
+
+const ADVICE_PRIORITY: readonly Refused['advice'][] = ['later', 'plain', 'anew', 'never']
+/** How long to wait for the other healthy servers after one server has accepted the alerts. */
+const OTHER_SERVERS_WAIT_MS = 250
+
+/**
+ * Pushes alerts to Alertmanager (`POST /api/v2/alerts`). It sends them to every server, because Alertmanagers share
+ * their notification log but not their alerts. Delivery succeeds if any server accepts them, and a slow server does not
+ * delay the others (like `sendLoop` in Prometheus's notifier/sendloop.go). Pushing again is harmless, because an alert
+ * is identified by its labels.
+ */
+export class AlertmanagerNotifier implements Notifier {
+  readonly name: string
+  readonly type = 'alertmanager'
+  readonly edits = false
+  readonly servers: readonly AlertmanagerServer[]
+  readonly #settings: AlertmanagerSettings
+  readonly #dependencies: Dependencies
+  readonly #closing = new AbortController()
+
+  constructor(name: string, settings: AlertmanagerSettings, around: Dependencies = REAL_DEPENDENCIES) {
+    this.name = name
+    this.#settings = settings
+    this.#dependencies = around
+    this.servers = settings.servers.map((url) => new AlertmanagerServer(url, settings, around, this.#closing.signal))
+  }
+
+  /** Sends the message. The returned `ref` identifies its first alert. */
+  async send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+    const { message, plain } = request
+    const [first] = toPostableAlerts(message, {
+      nowMs: this.#dependencies.nowMs(),
+      firingForMs: this.#settings.firingFor,
+      plain,
+    })
+    if (first === undefined) return { ok: true }
+    const readyBefore = this.servers.map(({ isReady }) => isReady)
+    const outcomes: (SendOutcome | undefined)[] = this.servers.map(() => undefined)
+    const calls = this.servers.map(async (server, at) => {
+      const outcome = await server.send(request, signal)
+      outcomes[at] = outcome
+      return outcome
+    })
+    await firstSuccess(calls)
+    // A drill or test waits for every server, so that it can report on each of them.
+    const isTry = message.kind === 'drill' || message.kind === 'test'
+    const awaited = Promise.all(calls.filter((_, at) => isTry || readyBefore[at]))
+    const ended = new AbortController()
+    await Promise.race(isTry ? [awaited] : [awaited, this.#dependencies.sleep(OTHER_SERVERS_WAIT_MS, ended.signal)])
+    ended.abort()
+    return this.#combineOutcomes(outcomes, JSON.stringify(identityOf(first)))
+  }
+
+  /** Checks whether any server has the alert. Alertmanager forgets resolved alerts quickly. */
+  async readBack(ref: string, signal: AbortSignal): Promise<ReadBack> {
+    const { alertname, fingerprint } = parseJsonObject(ref) ?? {}
+    if (typeof alertname !== 'string') return { ok: false, sentence: 'the message has no usable id' }
+    try {
+      const filter = encodeURIComponent(`alertname=${quoted(alertname)}`)
+      const answers = await Promise.all(
+        this.servers.map((server) => server.ask(`/alerts?filter=${filter}`, { signal })),
+      )
+      const lists = answers.map(fingerprintsIn)
+      if (lists.some((alerts) => alerts?.includes(fingerprint))) return { ok: true, found: true }
+      if (lists.some((alerts) => alerts !== undefined)) return { ok: true, found: false }
+      return { ok: false, sentence: 'no Alertmanager listed its alerts' }
+    } catch (error) {
+      if (error instanceof SecretMissing) return { ok: false, sentence: error.message }
+      throw error
+    }
+  }
+
+  /** Cancels the requests that are in flight. */
+  close(): Promise<void> {
+    this.#closing.abort()
+    return Promise.resolve()
+  }
+
+  /**
+   * Combines the outcomes. It succeeds if any server accepted the alerts, and otherwise returns the most retryable
+   * failure.
+   */
+  #combineOutcomes(outcomes: readonly (SendOutcome | undefined)[], ref: string): SendOutcome {
+    const of = (at: number) => (this.servers.length === 1 ? '' : `${this.servers[at]?.name}: `)
+    const refusals = outcomes.flatMap((outcome, at) =>
+      outcome === undefined || outcome.ok ? [] : [{ ...outcome, sentence: `${of(at)}${outcome.sentence}` }],
+    )
+    const late = outcomes.flatMap((outcome, at) => (outcome === undefined ? [`${of(at)}no response yet`] : []))
+    const [first, ...others] = [...refusals].sort(
+      (a, b) => ADVICE_PRIORITY.indexOf(a.advice) - ADVICE_PRIORITY.indexOf(b.advice),
+    )
+    const sentence = [...[first, ...others].flatMap((refusal) => refusal?.sentence ?? []), ...late].join('; ')
+    const without = refusals.length + late.length
+    if (without === 0) return { ok: true, ref }
+    if (first === undefined || without < outcomes.length) {
+      return { ok: true, ref, note: `${without} of ${outcomes.length} Alertmanagers did not accept it: ${sentence}` }
+    }
+    return { ...first, sentence, mayHaveArrived: refusals.some(({ mayHaveArrived }) => mayHaveArrived) }
+  }
+}
+
+/** Resolves when one request has succeeded or all of them have finished. */
+function firstSuccess(calls: readonly Promise<SendOutcome>[]): Promise<unknown> {
+  const taken = calls.map((call) => new Promise((resolve) => void call.then(({ ok }) => ok && resolve(ok))))
+  return Promise.race([...taken, Promise.all(calls)])
+}
+
+/** Returns the alert fingerprints in a response to `GET /alerts`. */
+function fingerprintsIn(answer: HttpResponse | HttpFailure): readonly unknown[] | undefined {
+  if (!answer.ok || answer.status !== 200) return undefined
+  const alerts = parseJson(answer.text)
+  if (!Array.isArray(alerts)) return undefined
+  return alerts.map((alert: { fingerprint?: unknown } | null) => alert?.fingerprint)
+}
+
+/** Quotes a value for use in an Alertmanager matcher. */
+function quoted(value: string): string {
+  return `"${value.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`
+}
+
+/** The HTTP client and clock, which tests can replace. */
+type Dependencies = {
+  readonly call: (call: HttpCall) => Promise<HttpResponse | HttpFailure>
+  readonly nowMs: () => number
+  readonly sleep: (ms: number, signal: AbortSignal) => Promise<unknown>
+}
+const REAL_DEPENDENCIES: Dependencies = {
+  call: httpCall,
+  nowMs: Date.now,
+  sleep: (ms, signal) => sleep(ms, undefined, { signal }).catch(() => undefined),
+}
+
+const MAX_RESPONSE_BYTES = 4 * 1024 * 1024
+/**
+ * The number of requests that may queue behind a slow one. Further ones count as missed and are sent after it responds.
+ */
+const MAX_WAITING = 2
+/** Smaller clock differences are ignored, because the `Date` header has whole seconds and responses take time. */
+const CLOCK_TOLERANCE_MS = 30_000
+
+/**
+ * A client for one Alertmanager. Requests are sent sequentially, because the last push for an alert wins. Times are
+ * converted to the server's clock, against which it compares an alert's end. Otherwise a Raspberry Pi that boots
+ * without a network and runs hours behind would push alerts that have already ended.
+ */
+class AlertmanagerServer implements StatefulServer {
+  readonly name: string
+  readonly #url: string
+  readonly #settings: AlertmanagerSettings
+  readonly #around: Dependencies
+  readonly #closing: AbortSignal
+  #missed = 0
+  #trouble: StatefulServer['trouble']
+  #waiting = 0
+  #last: Promise<unknown> = Promise.resolve()
+  #clockOffsetMs = 0
+
+  constructor(url: string, settings: AlertmanagerSettings, around: Dependencies, closing: AbortSignal) {
+    this.name = new URL(url).host
+    this.#url = url
+    this.#settings = settings
+    this.#around = around
+    this.#closing = closing
+  }
+
+  get forgetsMs(): number {
+    return this.#settings.firingFor
+  }
+
+  get missed(): number {
+    return this.#missed
+  }
+
+  get trouble(): StatefulServer['trouble'] {
+    return this.#trouble
+  }
+
+  /** Whether no request is in flight and the last request succeeded. */
+  get isReady(): boolean {
+    return this.#waiting === 0 && this.#trouble === undefined
+  }
+
+  async send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+    if (this.#waiting > MAX_WAITING) {
+      this.#missed += 1
+      return refused('timeout', 'later', 'the server has not responded to earlier requests yet')
+    }
+    this.#waiting += 1
+    const sent = this.#last
+      .then(() => withSecrets(() => this.#post(request, AbortSignal.any([signal, this.#closing]))))
+      // An internal error becomes an outcome, because the caller may no longer be awaiting this request.
+      .catch((error) =>
+        refused('agent-failed', 'later', `the integration failed: ${error?.name}`, { mayHaveArrived: true }),
+      )
+    this.#last = sent
+    const outcome = await sent
+    this.#waiting -= 1
+    const isMissed = !outcome.ok && !isCausedByAlert(outcome, request)
+    if (isMissed) this.#missed += 1
+    const isTrouble = isMissed && outcome.code !== 'aborted'
+    this.#trouble = isTrouble ? { code: outcome.code, sentence: outcome.sentence } : undefined
+    return outcome
+  }
+
+  ask(
+    path: string,
+    call: Pick<HttpCall, 'method' | 'body' | 'headers' | 'signal'>,
+  ): Promise<HttpResponse | HttpFailure> {
+    const { timeout, tls } = this.#settings
+    return this.#around.call({
+      url: `${this.#url}/api/v2${path}`,
+      timeoutMs: timeout,
+      maxAnswerBytes: MAX_RESPONSE_BYTES,
+      ...call,
+      headers: { ...credentialsOf(this.#settings).header, ...call.headers },
+      tls,
+    })
+  }
+
+  async #post(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+    const answer = await this.#push(request, signal)
+    // If the clock offset changed, the server saw wrong end times, so the alerts are pushed again.
+    return this.#updateClockOffset(answer)
+      ? this.#outcomeOf(await this.#push(request, signal), request)
+      : this.#outcomeOf(answer, request)
+  }
+
+  #push({ message, plain }: SendRequest, signal: AbortSignal): Promise<HttpResponse | HttpFailure> {
+    const nowMs = this.#around.nowMs() + this.#clockOffsetMs
+    const alerts: readonly PostableAlert[] = toPostableAlerts(message, {
+      nowMs,
+      firingForMs: this.#settings.firingFor,
+      plain,
+    })
+    const headers = { 'content-type': 'application/json' }
+    return this.ask('/alerts', { method: 'POST', body: JSON.stringify(alerts), headers, signal })
+  }
+
+  /** Updates the estimate of the server's clock offset and reports whether it changed. */
+  #updateClockOffset(answer: HttpResponse | HttpFailure): boolean {
+    const date = answer.ok ? answer.headers.date : undefined
+    const aheadMs = typeof date === 'string' ? Date.parse(date) - this.#around.nowMs() : Number.NaN
+    if (Number.isNaN(aheadMs)) return false
+    const before = this.#clockOffsetMs
+    this.#clockOffsetMs = Math.abs(aheadMs) < CLOCK_TOLERANCE_MS ? 0 : aheadMs
+    return Math.abs(this.#clockOffsetMs - before) >= CLOCK_TOLERANCE_MS
+  }
+
+  #outcomeOf(answer: HttpResponse | HttpFailure, { plain }: SendRequest): SendOutcome {
+    if (!answer.ok) return noResponse(answer)
+    if (answer.status === 200) return { ok: true }
+    const { secrets } = credentialsOf(this.#settings)
+    return finalIfPlain(failureFromStatus(answer, redactedExcerpt(answer.text, secrets)), plain)
+  }
+}
+
+/** Reports whether the failure was caused by the content of an alert rather than by the server. */
+function isCausedByAlert({ advice, code }: Extract<SendOutcome, { ok: false }>, { plain }: SendRequest): boolean {
+  return advice === 'plain' || (plain && (code === 'rejected' || code === 'too-large'))
+}
+
+/** Returns the authorization header and the secrets in it. Throws `SecretMissing` if a secret is unreadable. */
+function credentialsOf({ user, password, token }: AlertmanagerSettings): {
+  readonly header: Record<string, string>
+  readonly secrets: readonly string[]
+} {
+  if (token !== undefined) {
+    const secret = token.reveal()
+    return { header: { authorization: `Bearer ${secret}` }, secrets: [secret] }
+  }
+  if (user === undefined || password === undefined) return { header: {}, secrets: [] }
+  const secret = password.reveal()
+  const pair = Buffer.from(`${user}:${secret}`).toString('base64')
+  return { header: { authorization: `Basic ${pair}` }, secrets: [secret, pair] }
+}

@@ -1,0 +1,122 @@
+import type { Labels } from '../../../core/alert-catalog/types.ts'
+import { withOccurrence } from '../../../core/alerts/delivery/states.ts'
+import { fingerprintOf } from '../../../core/alerts/fingerprint.ts'
+import type { Message, MessageAlert } from '../../../ports/notifier.ts'
+import { safeWebUrl } from '../links.ts'
+import { formatAlertTimes, isValidTimestamp, oneLine, truncate } from '../wording.ts'
+
+/** The `postableAlert` type of Alertmanager's API v2 (api/v2/openapi.yaml). */
+export type PostableAlert = {
+  readonly labels: Labels
+  readonly annotations: Labels
+  readonly startsAt: string
+  readonly endsAt: string
+  readonly generatorURL?: string
+}
+
+/**
+ * How long a one-off notice fires. Alertmanager has no notices, so one is sent as an alert that expires after its
+ * group's next evaluation (`group_interval`, 5 min by default).
+ */
+const NOTICE_MS = 900_000
+const MAX_PLAIN = 200
+/** The clock skew that is tolerated for start times in the future. */
+const MAX_CLOCK_SKEW_MS = 30_000
+
+export type PostOptions = {
+  /** The current time on the receiving server's clock. */
+  readonly nowMs: number
+  /** How long a firing alert stays active if it is not pushed again. */
+  readonly firingForMs: number
+  /** Whether to send a minimal form that cannot be rejected, with no URL and a single annotation. */
+  readonly plain: boolean
+}
+
+/**
+ * Converts a message to Alertmanager alerts. A drill or test becomes one alert that is recognised if it is routed back.
+ */
+export function toPostableAlerts(message: Message, options: PostOptions): readonly PostableAlert[] {
+  const { kind, key, severity } = message
+  if (kind === 'drill')
+    return [markerAlert({ alertname: 'WatchdogDrill', drill_id: key, severity: 'drill' }, message, options)]
+  if (kind === 'test') return [markerAlert({ alertname: 'WatchdogTest', test_id: key, severity }, message, options)]
+  return message.alerts.map((alert) => toPostableAlert(alert, message, options))
+}
+
+/** Returns the fields that are needed to look up the alert later. */
+export function identityOf({ labels }: PostableAlert): { readonly alertname: string; readonly fingerprint: string } {
+  return { alertname: labels.alertname ?? '', fingerprint: fingerprintOf(labels) }
+}
+
+function markerAlert(labels: Labels, { title, sender }: Message, { nowMs }: PostOptions): PostableAlert {
+  const summary = `${oneLine(title)} (from ${oneLine(sender)})`
+  return { labels, annotations: { summary }, startsAt: iso(nowMs), endsAt: iso(nowMs + NOTICE_MS) }
+}
+
+function toPostableAlert(
+  alert: MessageAlert,
+  message: Message,
+  { nowMs, firingForMs, plain }: PostOptions,
+): PostableAlert {
+  const { status, state } = alert
+  const isOnce = state?.isMoment ?? status === 'notice'
+  const begunMs = isValidTimestamp(alert.startsMs) ? alert.startsMs : nowMs
+  const startsMs = begunMs > nowMs + MAX_CLOCK_SKEW_MS ? nowMs : begunMs
+  const forMs = state?.forMs ?? (isOnce ? NOTICE_MS : firingForMs)
+  const fires = isOnce || status === 'firing'
+  // Alertmanager rejects an end before the start, and treats an end in the future as still firing.
+  const endsMs = Math.max(startsMs, fires ? nowMs + forMs : Math.min(alert.endsMs ?? nowMs, nowMs))
+  const address = plain ? undefined : (safeWebUrl(alert.link) ?? safeWebUrl(alert.pageUrl))
+  const isLate = isOnce && status === 'resolved'
+  const summary = isLate ? `${alert.summary} (${formatAlertTimes(alert, message.timeZone)})` : alert.summary
+  const labels = sanitizeLabels(alert.labels)
+  return {
+    labels: isOnce ? withOccurrence(labels, iso(begunMs)) : labels,
+    annotations: plain ? { summary: truncate(oneLine(summary), MAX_PLAIN) } : annotationsOf({ ...alert, summary }),
+    startsAt: iso(startsMs),
+    endsAt: iso(isValidTimestamp(endsMs) ? endsMs : nowMs),
+    generatorURL: address,
+  }
+}
+
+function annotationsOf({ annotations, summary, description, runbookUrl }: MessageAlert): Labels {
+  return sanitizeLabels({
+    ...annotations,
+    summary,
+    description,
+    ...(runbookUrl === undefined ? {} : { runbook_url: runbookUrl }),
+  })
+}
+
+function iso(ms: number): string {
+  return new Date(ms).toISOString()
+}
+
+/**
+ * Sanitizes labels or annotations for every Alertmanager version. Names may contain only letters, digits and
+ * underscores, which was required until 0.28 and is still a common default. Empty values are dropped, as Alertmanager
+ * would do. Valid labels are left unchanged, so that an alert keeps its fingerprint if it is routed back.
+ */
+export function sanitizeLabels(labels: Labels): Record<string, string> {
+  const taken = new Map<string, string>()
+  const valid = Object.entries(labels).filter(([, value]) => value !== '')
+  for (const [name, value] of valid) if (isName(name)) taken.set(name, value)
+  for (const [name, value] of valid) if (!isName(name)) taken.set(unusedName(nameOf(name), taken), value)
+  return Object.fromEntries(taken)
+}
+
+function isName(name: string): boolean {
+  return /^[A-Za-z_][A-Za-z0-9_]*$/.test(name)
+}
+
+function nameOf(text: string): string {
+  const name = text.replace(/[^A-Za-z0-9_]/g, '_')
+  return isName(name) ? name : `_${name}`
+}
+
+/** Returns an unused name, so that no value is lost if two names are equal after sanitizing. */
+function unusedName(name: string, taken: ReadonlyMap<string, string>): string {
+  let free = name
+  for (let count = 2; taken.has(free); count += 1) free = `${name}_${count}`
+  return free
+}

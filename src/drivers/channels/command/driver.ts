@@ -1,0 +1,52 @@
+import { z } from 'zod'
+import { duration, secret } from '../../../config/values.ts'
+import type { ChannelDriver } from '../../../ports/notifier.ts'
+import type { SettingsOf } from '../../../ports/settings.ts'
+
+const NO_NUL = /^[^\0]*$/
+const PROGRAM = /^(?:\/[^\0]+|[^/\0\s][^/\0]*)$/
+
+export const schema = z.strictObject({
+  command: z
+    .array(z.string().regex(NO_NUL))
+    .min(1, 'the program and its arguments are expected, such as [/usr/local/bin/page, --loud]')
+    .refine((words) => PROGRAM.test(words[0] ?? ''), 'the program is expected as a full path or as a name in the PATH')
+    .describe(
+      'Your own program, as a list of program and arguments (no shell), for example one that controls a modem. It gets the ' +
+        'message as JSON on its standard input, and in the environment WATCHDOG_ALERT_TITLE, WATCHDOG_ALERT_STATUS ' +
+        '(firing, resolved or notice), WATCHDOG_ALERT_SEVERITY, WATCHDOG_ALERT_KIND (alerts, digest, drill or test), ' +
+        'WATCHDOG_ALERT_KEY (the same for every attempt) and WATCHDOG_ALERT_TEXT. Exit code 0 means delivered. Codes 69 ' +
+        'and 75 are temporary failures, 64 and 65 reject the message permanently, and any other code is retried.',
+    ),
+  env: z
+    .record(
+      z
+        .string()
+        .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'the name of a variable is expected')
+        .refine((name) => !name.startsWith('WATCHDOG_'), 'variables named WATCHDOG_... are set by the watchdog'),
+      z.union([z.string().regex(NO_NUL), secret()]),
+    )
+    .prefault({})
+    .describe(
+      'Environment variables for the program, such as a password given as a secret. It inherits PATH, HOME and TZ from the watchdog.',
+    ),
+  timeout: duration(100, 600_000).prefault('30s').describe('How long the program may take before it is killed.'),
+})
+
+export type CommandSettings = SettingsOf<typeof schema>
+
+/**
+ * The channel driver that runs a user's program. It counts as a local channel by default, because a siren or a modem on
+ * this machine still works when the uplink is down.
+ */
+export const commandChannelDriver = {
+  type: 'command',
+  schema,
+  rate: { burst: 20, refillMs: 1000 },
+  local: true,
+  schemes: [],
+  async create(name, settings) {
+    const { CommandNotifier } = await import('./notifier.ts')
+    return new CommandNotifier(name, settings)
+  },
+} satisfies ChannelDriver<CommandSettings>

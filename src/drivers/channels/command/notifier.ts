@@ -1,0 +1,105 @@
+import { durationText } from '../../../core/phrase.ts'
+import { secretArguments } from '../../../io/process/configured-words.ts'
+import { lastOutputLine } from '../../../io/process/last-words.ts'
+import { type ChildOutcome, runChild } from '../../../io/process/run-child.ts'
+import type { Message, Notifier, NotifyFailure, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import { refused, withSecrets } from '../outcome.ts'
+import { payloadText } from '../payload.ts'
+import { plainText, titleLine, truncateBytes } from '../wording.ts'
+import type { CommandSettings } from './driver.ts'
+
+const MAX_OUTPUT_BYTES = 64 * 1024
+const KILL_GRACE_MS = 1000
+
+/** These exit codes come from sysexits.h: EX_USAGE, EX_DATAERR, EX_UNAVAILABLE, EX_TEMPFAIL and EX_NOPERM. */
+const BY_EXIT_CODE: Readonly<Record<number, readonly [NotifyFailure, 'later' | 'never']>> = {
+  64: ['rejected', 'never'],
+  65: ['rejected', 'never'],
+  69: ['unreachable', 'later'],
+  75: ['agent-failed', 'later'],
+  77: ['credentials-refused', 'later'],
+}
+
+/** Runs a user's program for each message. The exit code determines the outcome. */
+export class CommandNotifier implements Notifier {
+  readonly name: string
+  readonly type = 'command'
+  readonly edits = false
+  readonly #settings: CommandSettings
+
+  constructor(name: string, settings: CommandSettings) {
+    this.name = name
+    this.#settings = settings
+  }
+
+  send({ message, plain }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+    return withSecrets(async () => {
+      const { command, timeout } = this.#settings
+      const [program = '', ...args] = command
+      const env: Record<string, string> = {}
+      const secrets: string[] = []
+      for (const [name, value] of Object.entries(this.#settings.env)) {
+        env[name] = typeof value === 'string' ? value : value.reveal()
+        if (env[name].includes('\0')) {
+          return refused('secret-missing', 'later', `the program was not run: the variable ${name} contains a NUL byte`)
+        }
+        if (typeof value !== 'string') secrets.push(env[name])
+      }
+      const outcome = await runChild({
+        command: program,
+        args,
+        stdin: `${payloadText(message, plain)}\n`,
+        timeoutMs: timeout,
+        killGraceMs: KILL_GRACE_MS,
+        maxOutputBytes: MAX_OUTPUT_BYTES,
+        signal,
+        env: { ...env, ...environmentOf(message) },
+      })
+      return classifyExit(outcome, [...secrets, ...secretArguments(args)])
+    })
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve()
+  }
+}
+
+function classifyExit(outcome: ChildOutcome, secrets: readonly string[]): SendOutcome {
+  const { end } = outcome
+  const failed = (code: NotifyFailure, advice: 'later' | 'never', what: string, mayHaveArrived: boolean) => {
+    const words = lastOutputLine(outcome, secrets)
+    return refused(code, advice, words === '' ? what : `${what}: ${words}`, { mayHaveArrived })
+  }
+  if (end.kind === 'not-started') {
+    return refused(outcome.aborted ? 'aborted' : 'agent-failed', 'later', end.sentence)
+  }
+  if (outcome.aborted) return failed('aborted', 'later', 'the program was stopped before it finished', true)
+  if (outcome.timedOut) {
+    return failed('timeout', 'later', `the program timed out after ${durationText(outcome.durationMs)}`, true)
+  }
+  if (end.kind !== 'exited') {
+    const by = end.kind === 'signalled' ? ` by ${end.signal}` : ''
+    return failed('agent-failed', 'later', `the program was killed${by}`, true)
+  }
+  if (end.exitCode === 0) return { ok: true }
+  const [code, advice] = BY_EXIT_CODE[end.exitCode] ?? ['agent-failed', 'later']
+  return failed(code, advice, `the program exited with code ${end.exitCode}`, false)
+}
+
+/** Linux limits an environment variable to 128 KiB. The full text is available on standard input. */
+const TEXT_MAX_BYTES = 32 * 1024
+
+/**
+ * Returns the environment variables that describe a message. No value contains a NUL byte, which is not allowed there.
+ */
+export function environmentOf(message: Message): Readonly<Record<string, string>> {
+  const { status, severity, kind, key } = message
+  return {
+    WATCHDOG_ALERT_TITLE: titleLine(message),
+    WATCHDOG_ALERT_STATUS: status,
+    WATCHDOG_ALERT_SEVERITY: severity,
+    WATCHDOG_ALERT_KIND: kind,
+    WATCHDOG_ALERT_KEY: key,
+    WATCHDOG_ALERT_TEXT: truncateBytes(plainText(message), TEXT_MAX_BYTES),
+  }
+}

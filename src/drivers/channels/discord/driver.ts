@@ -1,0 +1,82 @@
+import { z } from 'zod'
+import { InMemorySecret } from '../../../config/secret.ts'
+import { duration, secret } from '../../../config/values.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { SettingsOf } from '../../../ports/settings.ts'
+import { optionsOf } from '../short-url.ts'
+
+/** The ID must be quoted, because YAML would round a long number to a different thread ID. */
+const ID_EXPECTED = 'a Discord ID is expected, as quoted digits such as "1234567890123456789"'
+const MENTION_EXPECTED = 'everyone, here, role:ID or user:ID is expected'
+
+/**
+ * The configuration of a `discord` channel. For the limits, see https://docs.discord.com/developers/resources/webhook
+ */
+export const schema = z.strictObject({
+  webhook: secret('token').describe(
+    'URL of the webhook, as Discord shows it under Integrations, Webhooks. Keep the whole URL secret: anyone who has it can post.',
+  ),
+  thread: z
+    .string({ error: ID_EXPECTED })
+    .regex(/^\d{15,20}$/, ID_EXPECTED)
+    .optional()
+    .describe("The ID of the thread to post in. It is required if the webhook's channel is a forum."),
+  mention: z
+    .array(z.string({ error: MENTION_EXPECTED }).regex(/^(?:everyone|here|(?:role|user):\d{15,20})$/, MENTION_EXPECTED))
+    .max(10)
+    .default([])
+    .describe(
+      'Who is pinged when something fires: `role:ID`, `user:ID`, `everyone`, `here`. By default no one is mentioned, even if an alert contains a mention.',
+    ),
+  username: z
+    .string()
+    .trim()
+    .min(1)
+    .max(80)
+    .refine((name) => !/clyde|discord/i.test(name), 'Discord does not allow names that contain clyde or discord')
+    .optional()
+    .describe("Name to post under instead of the webhook's own."),
+  avatar: z
+    .url({ protocol: /^https?$/, error: 'an image URL is expected' })
+    .optional()
+    .describe("URL of an avatar to show instead of the webhook's own."),
+  timeout: duration(100).default(10_000).describe('The timeout for one request.'),
+})
+
+export type DiscordSettings = SettingsOf<typeof schema>
+
+/** The channel driver for Discord webhooks. */
+export const discordDriver = {
+  type: 'discord',
+  schema,
+  // Discord's headers reported a limit of 5 requests in 2 s per webhook. The headers are honoured regardless of this
+  // rate.
+  rate: { burst: 5, refillMs: 1000 },
+  schemes: ['discord'],
+  fromUrl,
+  async create(name, settings) {
+    const { DiscordNotifier } = await import('./notifier.ts')
+    return new DiscordNotifier(name, settings)
+  },
+} satisfies ChannelDriver<DiscordSettings>
+
+const NAMES = { thread_id: 'thread', username: 'username', avatar: 'avatar', avatarurl: 'avatar' }
+const IGNORED = ['title', 'color', 'colorerror', 'colorwarn', 'colorinfo', 'colordebug', 'splitlines', 'json']
+
+/** Parses shoutrrr's `discord://TOKEN@ID?thread_id=...`, with the optional parameters `username` and `avatar`. */
+export function fromUrl(url: URL): ShortUrlResult<DiscordSettings> {
+  const { hostname: id, username: token } = url
+  if (!/^\d+$/.test(id) || !/^[\w-]+$/.test(token)) {
+    return { ok: false, sentence: 'discord://TOKEN@ID is expected, the two parts of the URL of a webhook' }
+  }
+  const options = optionsOf(url, NAMES, IGNORED)
+  if (options === undefined) return { ok: false, sentence: 'only thread_id, username and avatar may follow the ?' }
+  const [thread, username, avatar] = [options.get('thread')?.trim(), options.get('username'), options.get('avatar')]
+  const parsed = schema.omit({ webhook: true }).safeParse({ thread, username, avatar })
+  if (!parsed.success) {
+    const [issue] = parsed.error.issues
+    return { ok: false, sentence: `${String(issue?.path[0])}: ${issue?.message}` }
+  }
+  const webhook = new InMemorySecret(`https://discord.com/api/webhooks/${id}/${token}`)
+  return { ok: true, settings: { ...parsed.data, webhook } }
+}

@@ -1,0 +1,191 @@
+import type { Message, MessageAlert } from '../../../ports/notifier.ts'
+import { type Escape, escapeAndTruncate, noEscape, startsLine } from '../fit.ts'
+import { linesWithoutLinks, links } from '../links.ts'
+import { mapLazily, type Part, packIntoGroups, sizePerAlert } from '../parts.ts'
+import { alertLines, COLOURS, isAllInTitle, isValidTimestamp, oneLine, severityLabel, titleLine } from '../wording.ts'
+
+const MAX_EMBEDS = 10
+const MAX_TOTAL_EMBED_LENGTH = 6000
+const MAX_CONTENT = 2000
+
+/** The body of a post. In an edit, an empty `content` or `embeds` clears the previous value. */
+export type Post = {
+  readonly content: string
+  readonly embeds: readonly Embed[]
+  readonly allowed_mentions: AllowedMentions
+}
+
+export type Layout = { readonly message: Message; readonly plain: boolean; readonly mention: readonly string[] }
+
+/**
+ * Splits the alerts from index `from` onward into posts. The more alerts there are, the more each is truncated, but
+ * none is omitted. Resuming at a later post yields the same grouping.
+ */
+export function partsFrom(from: number, layout: Layout): Iterable<Part<Post>> {
+  return layout.plain ? plainParts(from, layout) : richParts(from, layout)
+}
+
+function* richParts(from: number, { message, mention }: Layout): Generator<Part<Post>> {
+  const max = sizePerAlert(message.alerts.length, { total: 30_000, min: 580, max: 5900 })
+  const embeds = mapLazily(message.alerts.slice(from), (alert) => embedOf(alert, message, max))
+  let isFirst = from === 0
+  for (const group of packIntoGroups(embeds, { count: MAX_EMBEDS, size: MAX_TOTAL_EMBED_LENGTH, sizeOf })) {
+    const { text, mentions } = headOf(message, mention, isFirst, false)
+    yield { alerts: group.length, body: { content: text, embeds: group, allowed_mentions: mentions } }
+    isFirst = false
+  }
+}
+
+function* plainParts(from: number, { message, mention }: Layout): Generator<Part<Post>> {
+  const first = headOf(message, mention, true, true)
+  const next = headOf(message, mention, false, true)
+  const room = MAX_CONTENT - Math.max(first.text.length, next.text.length)
+  const max = sizePerAlert(message.alerts.length, { total: 10_000, min: 300, max: room - 2 })
+  const texts = mapLazily(message.alerts.slice(from), (alert) => {
+    return escapeAndTruncate(plainAlert(alert, message), max, escapeMarkdown)
+  })
+  let head = from === 0 ? first : next
+  for (const group of packIntoGroups(texts, { count: MAX_CONTENT, size: room, sizeOf: (text) => text.length + 2 })) {
+    const content = [head.text, ...group].join('\n\n')
+    yield { alerts: group.length, body: { content, embeds: [], allowed_mentions: head.mentions } }
+    head = next
+  }
+}
+
+function plainAlert(alert: MessageAlert, message: Message): string {
+  const head = isAllInTitle(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
+  return [...head, ...alertLines(alert, message)].join('\n')
+}
+
+const MAX_TITLE = 300
+const MAX_DELAY_NOTE_LENGTH = 300
+
+/**
+ * The API's list of allowed mentions. It is always sent, because Discord otherwise pings everyone named in the text.
+ */
+type AllowedMentions = {
+  readonly parse: readonly 'everyone'[]
+  readonly roles: readonly string[]
+  readonly users: readonly string[]
+}
+
+export const NO_MENTIONS: AllowedMentions = { parse: [], roles: [], users: [] }
+
+export type Head = { readonly text: string; readonly mentions: AllowedMentions }
+
+/** Returns the heading of a post. Only the first post carries the mentions and the note about late delivery. */
+function headOf(message: Message, mention: readonly string[], isFirst: boolean, titled: boolean): Head {
+  const title = titled || !isAllInTitle(message) || message.kind !== 'alerts' ? titleLine(message) : ''
+  if (!isFirst)
+    return {
+      text: `**${escapeAndTruncate(titleLine(message), MAX_TITLE, escapeMarkdown)}** (continued)`,
+      mentions: NO_MENTIONS,
+    }
+  const pinged = shouldMention(message) ? [...new Set(mention)] : []
+  const bold = title === '' ? '' : `**${escapeAndTruncate(title, MAX_TITLE, escapeMarkdown)}**`
+  const late =
+    message.late === undefined ? '' : escapeAndTruncate(oneLine(message.late), MAX_DELAY_NOTE_LENGTH, escapeMarkdown)
+  const first = [...pinged.map(pingOf), bold].filter((word) => word !== '').join(' ')
+  return { text: [first, late].filter((line) => line !== '').join('\n'), mentions: allowedMentions(pinged) }
+}
+
+function shouldMention({ kind, status }: Message): boolean {
+  return kind === 'test' || (kind === 'alerts' && status === 'firing')
+}
+
+function pingOf(mention: string): string {
+  const [kind, id] = mention.split(':')
+  if (id === undefined) return `@${kind}`
+  return kind === 'role' ? `<@&${id}>` : `<@${id}>`
+}
+
+function allowedMentions(mentions: readonly string[]): AllowedMentions {
+  const idsOf = (kind: string) => mentions.flatMap((mention) => mention.match(`^${kind}:(\\d+)$`)?.[1] ?? [])
+  const all = mentions.some((mention) => !mention.includes(':'))
+  return { parse: all ? ['everyone'] : [], roles: idsOf('role'), users: idsOf('user') }
+}
+
+/**
+ * The embed limits are documented at https://docs.discord.com/developers/resources/message#embed-object-embed-limits
+ */
+const MAX = { title: 256, description: 4096, fields: 25, name: 256, value: 1024 }
+const MAX_FOOTER = 80
+
+type Field = { readonly name: string; readonly value: string; readonly inline: true }
+/** An embed. It has no `url`, because Discord shows only the first of several embeds with the same URL. */
+type Embed = {
+  readonly title: string
+  readonly description: string
+  readonly color: number
+  readonly fields: readonly Field[]
+  readonly footer: { readonly text: string }
+  readonly timestamp?: string
+}
+
+/** Renders one alert as an embed with at most `max` characters in total. `max` must be at least 500. */
+export function embedOf(alert: MessageAlert, message: Message, max: number): Embed {
+  const title = escapeAndTruncate(oneLine(`${severityLabel(alert)} ${alert.summary}`), MAX.title, escapeMarkdown)
+  const footer = escapeAndTruncate(oneLine(`${message.sender} · incident ${alert.incident}`), MAX_FOOTER, noEscape)
+  const left = max - title.length - footer.length
+  const linked = linkLine(alert, left / 3)
+  const fields = fieldsOf(alert, Math.floor(left / 3))
+  const used = sizeOfFields(fields) + linked.length
+  const lines = linesWithoutLinks(alert, message).join('\n')
+  const atMs = alert.endsMs ?? alert.startsMs
+  return {
+    title,
+    description: `${escapeAndTruncate(lines, Math.min(left - used, MAX.description - linked.length), escapeMarkdown)}${linked}`,
+    color: alert.status === 'resolved' ? COLOURS.resolved : COLOURS[alert.severity],
+    fields,
+    footer: { text: footer },
+    ...(isValidTimestamp(atMs) ? { timestamp: new Date(atMs).toISOString() } : {}),
+  }
+}
+
+/** Returns the number of characters that count towards the limit for all embeds of a post. */
+export function sizeOf({ title, description, fields, footer }: Embed): number {
+  return title.length + description.length + footer.text.length + sizeOfFields(fields)
+}
+
+function sizeOfFields(fields: readonly Field[]): number {
+  return fields.reduce((sum, { name, value }) => sum + name.length + value.length, 0)
+}
+
+/** Returns the line of links, or an empty string if it would leave too little room for the text. */
+function linkLine(alert: MessageAlert, max: number): string {
+  const line = links(alert).map(({ word, address }) => `[${word}](${address})`)
+  const text = line.length === 0 ? '' : `\n${line.join(' · ')}`
+  return text.length <= max ? text : ''
+}
+
+/** Renders as many labels as fit in `room` characters. */
+function fieldsOf({ labels }: MessageAlert, room: number): Field[] {
+  const fields: Field[] = []
+  let used = 0
+  for (const [label, content] of Object.entries(labels)) {
+    if (label === 'alertname' || label === 'severity') continue
+    const name = escapeAndTruncate(oneLine(label), Math.min(MAX.name, Math.floor(room / 2)), escapeMarkdown)
+    const value = escapeAndTruncate(oneLine(content), Math.min(MAX.value, Math.floor(room / 2)), escapeMarkdown)
+    if (name === '' || value === '') continue
+    used += name.length + value.length
+    if (used > room || fields.length === MAX.fields) break
+    fields.push({ name, value, inline: true })
+  }
+  return fields
+}
+
+/** These characters can start markup, a mention (`<@1>`, `@everyone`), a masked link or a custom emoji (`<:x:1>`). */
+const MARKUP_CHARACTERS = new Set('\\*_~|`[]<>@')
+/** At the start of a line, these characters begin a heading, subtext or a list. */
+const LINE_START_MARKUP = new Set('#-+')
+
+/**
+ * Escapes untrusted text so that Discord shows it literally (https://support.discord.com/hc/en-us/articles/210298617).
+ */
+const escapeMarkdown: Escape = (character, at, text) => {
+  if (MARKUP_CHARACTERS.has(character)) return `\\${character}`
+  if (LINE_START_MARKUP.has(character) && startsLine(at, text)) return `\\${character}`
+  // Escaping the colon prevents a URL from becoming a link.
+  if (character === ':' && text.startsWith('://', at)) return '\\:'
+  return character
+}

@@ -1,0 +1,276 @@
+import { parseJsonObject } from '../../../core/json.ts'
+import { type HttpCall, type HttpFailure, type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
+import type { Notifier, ReadBack, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import {
+  failureFromStatus,
+  finalIfPlain,
+  noResponse,
+  redactedExcerpt,
+  refused,
+  resendIfFinal,
+  withSecrets,
+} from '../outcome.ts'
+import {
+  failureWithProgress,
+  isAllSent,
+  type PostResult,
+  type Refusal,
+  readProgress,
+  sendParts,
+  waitForRateLimit,
+} from '../parts.ts'
+import type { DiscordSettings } from './driver.ts'
+import { type Post, partsFrom } from './layout.ts'
+
+/**
+ * Sends messages through a Discord webhook, and can edit, delete and read them back. A message with many alerts is
+ * split into several posts. Discord's rate limit headers are honoured between posts and between messages.
+ */
+export class DiscordNotifier implements Notifier {
+  readonly name: string
+  readonly type = 'discord'
+  readonly edits = true
+  readonly #settings: DiscordSettings
+  readonly #client: DiscordClient
+  readonly #now: () => number
+
+  constructor(name: string, settings: DiscordSettings, now = () => performance.now()) {
+    this.name = name
+    this.#settings = settings
+    this.#client = new DiscordClient(settings, now)
+    this.#now = now
+  }
+
+  send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+    return withSecrets(async () => {
+      const webhook = this.#webhook()
+      if (webhook === undefined) return refused('rejected', 'later', WEBHOOK_EXPECTED)
+      const waiting = await waitForRateLimit(this.#client.restMs, signal)
+      if (waiting !== undefined) return failureWithProgress(waiting, readProgress(request.progress))
+      return this.#sendTo(webhook, request, signal)
+    })
+  }
+
+  async readBack(ref: string, signal: AbortSignal): Promise<ReadBack> {
+    const { ids } = readProgress(ref)
+    let found = true
+    const looked = await withSecrets(async () => {
+      const webhook = this.#webhook()
+      if (webhook === undefined) return refused('rejected', 'later', WEBHOOK_EXPECTED)
+      for (const id of ids) {
+        const there = await this.#client.find(webhook, id, signal)
+        if (typeof there !== 'boolean') return there
+        found &&= there
+      }
+      return { ok: true }
+    })
+    return looked.ok ? { ok: true, found: found && ids.length > 0 } : { ok: false, sentence: looked.sentence }
+  }
+
+  async close(): Promise<void> {}
+
+  async #sendTo(webhook: Webhook, request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+    const { message, plain, edit } = request
+    const { mention, timeout } = this.#settings
+    const before = readProgress(request.progress)
+    const old = readProgress(edit).ids
+    const isSent = isAllSent(before, message.alerts.length)
+    const parts = isSent ? [] : partsFrom(before.alerts, { message, plain, mention })
+    const post = async (body: Post, index: number) => {
+      const id = old[index]
+      if (id === undefined) return this.#client.post(webhook, body, signal)
+      // Some edits can never succeed. For example, an archived thread is read-only until a new post reopens it
+      // (resources/webhook).
+      return resendIfFinal(await this.#client.edit(webhook, id, body, signal), plain)
+    }
+    const { progress, stopped } = await sendParts(parts, before, post, { withinMs: timeout, signal, now: this.#now })
+    if (stopped !== undefined) return failureWithProgress(finalIfPlain(stopped, plain), progress)
+    // An edited message may need fewer posts than it had.
+    for (const id of old.slice(progress.ids.length)) {
+      const kept = await this.#client.remove(webhook, id, signal)
+      if (kept?.advice === 'later') return failureWithProgress(kept, progress)
+    }
+    return { ok: true, ref: JSON.stringify(progress) }
+  }
+
+  #webhook(): Webhook | undefined {
+    return parseWebhook(this.#settings.webhook.reveal(), this.#settings.thread)
+  }
+}
+
+/** A parsed webhook. Every URL that it builds contains the secret token. */
+type Webhook = {
+  readonly token: string
+  /** Builds a URL. `path` follows the token and is either empty or `/messages/ID`. */
+  address(path: string, query?: Readonly<Record<string, string>>): string
+}
+
+const WEBHOOK_EXPECTED = 'the webhook is not of the form https://discord.com/api/webhooks/ID/TOKEN'
+
+const PATH = /^(.*\/api)(?:\/v\d+)?\/webhooks\/(\d+)\/([\w-]+)\/?$/
+
+/**
+ * Parses a Discord webhook URL, or returns undefined. It requests API version 10 explicitly, because the URL that
+ * Discord displays defaults to version 6, where `retry_after` is in milliseconds. Any host is allowed, to support
+ * proxies.
+ */
+export function parseWebhook(text: string, thread: string | undefined): Webhook | undefined {
+  const url = URL.parse(text.trim())
+  const [, root, id, token] = PATH.exec(url?.pathname ?? '') ?? []
+  if (url === null || !/^https?:$/.test(url.protocol) || token === undefined) return undefined
+  const threadId = thread ?? url.searchParams.get('thread_id') ?? undefined
+  return {
+    token,
+    address: (path, query = {}) => {
+      const given = new URLSearchParams({ ...query, ...(threadId === undefined ? {} : { thread_id: threadId }) })
+      return `${url.origin}${root}/v10/webhooks/${id}/${token}${path}${given.size === 0 ? '' : `?${given}`}`
+    },
+  }
+}
+
+/** Discord blocks clients that do not send a user agent in this format. */
+const USER_AGENT = 'DiscordBot (proxmox-watchdog, 0.1)'
+
+/** Sends requests to a webhook and tracks Discord's rate limit. */
+class DiscordClient {
+  readonly #settings: DiscordSettings
+  readonly #now: () => number
+  #rateLimitedUntil = 0
+
+  constructor(settings: DiscordSettings, now: () => number) {
+    this.#settings = settings
+    this.#now = now
+  }
+
+  /** The number of milliseconds until the rate limit allows the next request. */
+  get restMs(): number {
+    return Math.max(0, this.#rateLimitedUntil - this.#now())
+  }
+
+  async post(webhook: Webhook, post: Post, signal: AbortSignal): Promise<PostResult> {
+    const { username, avatar } = this.#settings
+    const body = JSON.stringify({ username, avatar_url: avatar, ...post })
+    // Without `wait`, Discord does not report an error if it fails to save the message.
+    const answer = await this.#call({ method: 'POST', url: webhook.address('', { wait: 'true' }), body }, signal)
+    return toPostResult(answer, webhook.token)
+  }
+
+  /** Edits a post. A permanent failure may apply only to the edit, so callers pass the result to `resendIfFinal`. */
+  async edit(webhook: Webhook, id: string, post: Post, signal: AbortSignal): Promise<PostResult> {
+    const call = { method: 'PATCH', url: webhook.address(`/messages/${id}`), body: JSON.stringify(post) } as const
+    return toPostResult(await this.#call(call, signal), webhook.token)
+  }
+
+  /** Deletes a post and returns the failure, if any. A post that is already gone counts as deleted. */
+  async remove(webhook: Webhook, id: string, signal: AbortSignal): Promise<Refusal | undefined> {
+    const answer = await this.#call({ method: 'DELETE', url: webhook.address(`/messages/${id}`) }, signal)
+    return deletionFailure(answer, webhook.token)
+  }
+
+  async find(webhook: Webhook, id: string, signal: AbortSignal): Promise<boolean | Refusal> {
+    const answer = await this.#call({ method: 'GET', url: webhook.address(`/messages/${id}`) }, signal)
+    const posted = toPostResult(answer, webhook.token)
+    return posted.ok || (isGone(posted) ? false : posted)
+  }
+
+  async #call(
+    call: Pick<HttpCall, 'method' | 'url' | 'body'>,
+    signal: AbortSignal,
+  ): Promise<HttpResponse | HttpFailure> {
+    const headers: Record<string, string> = { 'user-agent': USER_AGENT }
+    if (call.body !== undefined) headers['content-type'] = 'application/json'
+    const answer = await httpCall({ ...call, headers, timeoutMs: this.#settings.timeout, signal })
+    if (answer.ok) this.#rateLimitedUntil = this.#now() + restMs(answer)
+    return answer
+  }
+}
+
+/** The API's error codes are documented at https://docs.discord.com/developers/topics/opcodes-and-status-codes#json */
+const CODE = { channel: 10_003, message: 10_008, edits: 30_046, announced: 20_022, forum: 220_001, archived: 50_083 }
+
+type DiscordResponse = {
+  readonly id?: unknown
+  readonly code?: unknown
+  readonly message?: unknown
+  readonly retry_after?: unknown
+}
+
+/**
+ * Interprets the response to a post or an edit. A 200 without a message ID is a failure, because delivery is uncertain.
+ */
+function toPostResult(answer: HttpResponse | HttpFailure, token: string): PostResult {
+  if (!answer.ok) return noResponse(answer)
+  const said = bodyOf(answer)
+  if (answer.status !== 200) return refusalOf(answer, said, token)
+  if (typeof said?.id !== 'string' || !/^\d+$/.test(said.id)) {
+    const sentence = 'the response (HTTP 200) is not from Discord: check the webhook URL'
+    return refused('malformed-answer', 'later', sentence, { mayHaveArrived: true })
+  }
+  return { ok: true, id: said.id, restMs: restMs(answer) }
+}
+
+/** Interprets the response to a deletion. Returns undefined if the post no longer exists. */
+function deletionFailure(answer: HttpResponse | HttpFailure, token: string): Refusal | undefined {
+  if (!answer.ok) return noResponse(answer)
+  if (answer.status === 204) return undefined
+  const refusal = refusalOf(answer, bodyOf(answer), token)
+  return isGone(refusal) ? undefined : refusal
+}
+
+/** Reports whether the failure means that the message is missing, as opposed to the webhook. */
+function isGone({ code, advice }: Refusal): boolean {
+  return code === 'not-found' && advice === 'anew'
+}
+
+/** Returns how long to wait after this response, either because of a 429 or because the rate limit bucket is empty. */
+function restMs(answer: HttpResponse): number {
+  if (answer.status === 429) return retryMs(answer, bodyOf(answer))
+  const isEmpty = header(answer, 'x-ratelimit-remaining') === '0'
+  return isEmpty ? (secondsAsMs(Number(header(answer, 'x-ratelimit-reset-after') ?? 0)) ?? 0) : 0
+}
+
+function refusalOf(answer: HttpResponse, said: DiscordResponse | undefined, token: string): Refusal {
+  const code = typeof said?.code === 'number' ? said.code : undefined
+  const words = redactedExcerpt(errorTextOf(said, answer.text), [token])
+  const sentence = `the server returned HTTP ${answer.status}: ${words}`
+  if (code === CODE.message) return refused('not-found', 'anew', sentence)
+  // Discord strictly limits edits of messages that are older than an hour or that other servers follow.
+  if (code === CODE.edits || code === CODE.announced) return refused('rate-limited', 'anew', sentence)
+  if (answer.status === 429) {
+    return refused('rate-limited', 'later', sentence, { retryAfterMs: retryMs(answer, said) })
+  }
+  if (code === CODE.channel) return refused('not-found', 'never', `${sentence}: its channel has no such thread`)
+  if (code === CODE.forum || code === CODE.archived) return refused('rejected', 'never', sentence)
+  // A temporarily banned IP address gets an HTML error page from the proxy in front of Discord.
+  if (answer.status === 403 && said === undefined) return refused('rejected', 'later', sentence)
+  return failureFromStatus(answer, words)
+}
+
+/**
+ * Returns the retry delay. The body has fractional seconds, the header has whole seconds, and a proxy sends only the
+ * header.
+ */
+function retryMs(answer: HttpResponse, said: DiscordResponse | undefined): number {
+  const askedMs = typeof said?.retry_after === 'number' ? secondsAsMs(said.retry_after) : undefined
+  return askedMs ?? answer.retryAfterMs ?? secondsAsMs(Number(header(answer, 'x-ratelimit-reset-after') ?? 1)) ?? 1000
+}
+
+function secondsAsMs(seconds: number): number | undefined {
+  return seconds >= 0 && seconds <= 86_400 ? Math.ceil(seconds * 1000) : undefined
+}
+
+function header({ headers }: HttpResponse, name: string): string | undefined {
+  const value = headers[name]
+  return typeof value === 'string' ? value : undefined
+}
+
+function bodyOf({ text }: HttpResponse): DiscordResponse | undefined {
+  return parseJsonObject(text)
+}
+
+function errorTextOf(said: DiscordResponse | undefined, text: string): string {
+  if (said === undefined) return text
+  const { message, code, errors } = said as DiscordResponse & { readonly errors?: unknown }
+  const which = errors === undefined ? '' : ` ${JSON.stringify(errors)}`
+  return `${String(message)}${code === undefined ? '' : ` (${String(code)})`}${which}`
+}

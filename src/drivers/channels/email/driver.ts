@@ -1,0 +1,185 @@
+import { z } from 'zod'
+import { InMemorySecret } from '../../../config/secret.ts'
+import { duration, networkAddress, port, secret } from '../../../config/values.ts'
+import { pinning } from '../../../io/tls/pinning.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { SettingsOf } from '../../../ports/settings.ts'
+import { tryDecode } from '../addresses.ts'
+import { invalidShortUrl, type Options, optionsOf } from '../short-url.ts'
+
+export const SECURITY_MODES = ['starttls', 'tls', 'none'] as const
+type Security = (typeof SECURITY_MODES)[number]
+
+/** The default ports come from RFC 6409 (submission), RFC 8314 (implicit TLS) and RFC 5321. */
+const DEFAULT_PORTS: Readonly<Record<Security, number>> = { starttls: 587, tls: 465, none: 25 }
+
+/** A server on this port sends nothing until the TLS handshake is complete (RFC 8314, 3.3). */
+const TLS_PORT = DEFAULT_PORTS.tls
+
+/**
+ * Returns the effective security mode. STARTTLS on the implicit TLS port would leave both ends waiting for each other.
+ */
+export function securityOf({ security, port }: Pick<EmailSettings, 'security' | 'port'>): Security {
+  return security === 'starttls' && port === TLS_PORT ? 'tls' : security
+}
+
+/** Matches a bare envelope address in plain ASCII, without a display name or quoting. */
+const ADDRESS = /^[\w.!#$%&'*+/=?^`{|}~-]{1,64}@[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$/
+const ADDRESS_EXPECTED = 'an e-mail address is expected, such as admin@example.org'
+const MAX_RECIPIENTS = 50
+
+const address = () => z.string({ error: ADDRESS_EXPECTED }).regex(ADDRESS, ADDRESS_EXPECTED)
+
+/** The settings that are not secret. They are also used to validate a short URL. */
+const publicSettings = {
+  host: networkAddress().describe('The mail server that accepts the messages, by name or address.'),
+  port: port().optional().describe('Its TCP port. By default 587 with `starttls`, 465 with `tls` and 25 with `none`.'),
+  security: z
+    .enum(SECURITY_MODES)
+    .default('starttls')
+    .describe(
+      'How the connection is encrypted: `starttls` (the server must offer it), `tls` (implicit TLS) or `none`. ' +
+        'On port 465 `starttls` means `tls`, too. ' +
+        'A password is never sent over `none`.',
+    ),
+  user: z
+    .string()
+    .min(1)
+    .max(320)
+    .optional()
+    .describe('The user to log in as. Omit it if the server requires no login.'),
+  from: address().describe(
+    'The sender address. Its domain is also used in the Message-IDs that group mails into threads.',
+  ),
+  to: z
+    .array(address())
+    .min(1, 'at least one address is expected')
+    .max(MAX_RECIPIENTS)
+    .refine((all) => new Set(all).size === all.length, 'an address is listed twice')
+    .describe(
+      'The recipients. A message counts as delivered once the server accepts it for one of them. A temporarily rejected recipient gets ' +
+        'it later. A permanently rejected one is listed in the timeline of the alert. Give anyone who must always be ' +
+        'reached a separate channel.',
+    ),
+  helo: networkAddress().optional().describe('The name to send in EHLO. The default is the name of this machine.'),
+  tls: pinning().optional(),
+  timeout: duration(1_000, 600_000).default(60_000).describe('The timeout for the whole SMTP session of one message.'),
+}
+
+const publicSchema = z.strictObject(publicSettings)
+
+/** Checks that a password comes with a user and is sent only over an encrypted connection. */
+function passwordProblem({ user, security }: z.output<typeof publicSchema>, password: boolean): string | undefined {
+  if (password !== (user !== undefined)) return 'user and password must be set together'
+  if (password && security === 'none') return 'a password is only sent over TLS: set security to starttls or tls'
+  return undefined
+}
+
+/** The configuration of an `email` channel. */
+export const schema = z
+  .strictObject({
+    ...publicSettings,
+    password: secret().optional().describe('The password of `user`, as a secret.'),
+  })
+  .superRefine((settings, context) => {
+    const message = passwordProblem(settings, settings.password !== undefined)
+    if (message !== undefined) context.addIssue({ code: 'custom', path: ['password'], message })
+  })
+
+export type EmailSettings = SettingsOf<typeof schema>
+
+/** The email settings with the effective port and security mode filled in. */
+export type SmtpSettings = EmailSettings & { readonly port: number }
+
+/** The channel driver that sends email through an SMTP server (RFC 5321). */
+export const emailDriver = {
+  type: 'email',
+  schema,
+  // SMTP servers do not advertise a rate limit. Mailbox providers start to reject at a few dozen messages per minute.
+  rate: { burst: 20, refillMs: 5_000 },
+  schemes: ['smtp', 'smtps'],
+  fromUrl,
+  async create(name, settings) {
+    const { EmailNotifier } = await import('./notifier.ts')
+    const port = settings.port ?? DEFAULT_PORTS[settings.security]
+    return new EmailNotifier(name, { ...settings, port, security: securityOf(settings) })
+  },
+} satisfies ChannelDriver<EmailSettings>
+
+/** The query parameters of a short URL, including shoutrrr's names (pkg/services/email/smtp/smtp_config.go). */
+const NAMES = {
+  from: 'from',
+  fromaddress: 'from',
+  to: 'to',
+  toaddresses: 'to',
+  helo: 'helo',
+  clienthost: 'helo',
+  security: 'security',
+  encryption: 'encryption',
+  starttls: 'starttls',
+  usestarttls: 'starttls',
+  skiptlsverify: 'unverified',
+  auth: 'auth',
+  timeout: 'timeout',
+}
+/** `requirestarttls` can be ignored because STARTTLS is always mandatory when it is used. */
+const IGNORED = ['fromname', 'subject', 'title', 'usehtml', 'requirestarttls']
+const ENCRYPTIONS: Readonly<Record<string, Security>> = { none: 'none', explicittls: 'starttls', implicittls: 'tls' }
+
+/**
+ * Parses `smtp://user:password@host:587/?from=watchdog@example.org&to=anna@example.org,ben@example.org`, which uses
+ * STARTTLS, or `smtps://`, which uses implicit TLS. `security=none` disables encryption and cannot be combined with a
+ * password.
+ */
+export function fromUrl(url: URL): ShortUrlResult<EmailSettings> {
+  const options = optionsOf(url, NAMES, IGNORED)
+  // The unknown parameter is not quoted, because a missing `&` could make a password part of its name.
+  if (options === undefined) return invalidShortUrl(`only ${Object.keys(NAMES).join(', ')} may follow the ?`)
+  if (url.protocol === 'smtps:' && options.get('security'))
+    return invalidShortUrl('security cannot be set with smtps://, which always uses TLS')
+  if (url.pathname !== '' && url.pathname !== '/')
+    return invalidShortUrl('nothing is expected between the host and the ?')
+  const auth = options.get('auth')?.toLowerCase()
+  if (auth === 'oauth2') return invalidShortUrl('OAuth2 login is not supported')
+  const [user, password] = auth === 'none' ? ['', ''] : [tryDecode(url.username), tryDecode(url.password)]
+  if (user === undefined || password === undefined)
+    return invalidShortUrl('the user or the password is not percent-encoded')
+  const helo = options.get('helo')
+  const parsed = publicSchema.safeParse({
+    host: url.hostname.replace(/^\[(.*)\]$/, '$1'),
+    ...(url.port === '' ? {} : { port: Number(url.port) }),
+    security: securityIn(url, options),
+    ...(user === '' ? {} : { user }),
+    from: addressesIn(options.all('from'))[0],
+    to: addressesIn(options.all('to')),
+    helo: helo?.toLowerCase() === 'auto' ? undefined : helo,
+    ...(options.isYes('unverified', false) ? { tls: { verify: false } } : {}),
+    timeout: options.get('timeout'),
+  })
+  if (!parsed.success)
+    return invalidShortUrl(parsed.error.issues.map(({ path, message }) => `${String(path[0])}: ${message}`).join('; '))
+  const problem = passwordProblem(parsed.data, password !== '')
+  if (problem !== undefined) return invalidShortUrl(problem)
+  return {
+    ok: true,
+    settings: { ...parsed.data, ...(password === '' ? {} : { password: new InMemorySecret(password) }) },
+  }
+}
+
+/** Returns the security mode of a short URL. An unknown value is passed on for the schema to reject. */
+function securityIn({ protocol, port }: URL, options: Options): string {
+  if (protocol === 'smtps:') return 'tls'
+  const encryption = options.get('encryption')?.toLowerCase() ?? 'auto'
+  const given = options.get('security') ?? ENCRYPTIONS[encryption]
+  if (given !== undefined || encryption !== 'auto') return given ?? encryption
+  if (Number(port) === TLS_PORT) return 'tls'
+  return options.isYes('starttls', true) === false ? 'none' : 'starttls'
+}
+
+/**
+ * Splits lists of addresses. An unescaped plus in a query decodes to a space, so spaces are turned back into plus
+ * signs.
+ */
+function addressesIn(lists: readonly string[]): string[] {
+  return lists.flatMap((list) => list.split(',')).map((one) => one.trim().replaceAll(' ', '+'))
+}

@@ -1,0 +1,377 @@
+import { once } from 'node:events'
+import { connect, type Socket } from 'node:net'
+import { Readable } from 'node:stream'
+import { TLSSocket } from 'node:tls'
+import SMTPConnection from 'nodemailer/lib/smtp-connection'
+import { parseJson } from '../../../core/json.ts'
+import { durationText } from '../../../core/phrase.ts'
+import { loadPin, type Pin } from '../../../io/tls/pinning.ts'
+import type { Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import { redactedExcerpt, refused, withSecrets } from '../outcome.ts'
+import { compose, idsOf } from './compose.ts'
+import type { SmtpSettings } from './driver.ts'
+
+/** Sends each message to all recipients over a new SMTP connection. All attempts use the same Message-ID. */
+export class EmailNotifier implements Notifier {
+  readonly name: string
+  readonly type = 'email'
+  readonly edits = false
+  readonly #settings: SmtpSettings
+
+  constructor(name: string, settings: SmtpSettings) {
+    this.name = name
+    this.#settings = settings
+  }
+
+  /**
+   * Sends the message. `ref` is the Message-ID and is only informational. `progress` lists the remaining recipients.
+   */
+  send({ message, plain, progress }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+    return withSecrets(async () => {
+      const settings = this.#settings
+      const left = remainingRecipients(progress)
+      const to = settings.to.filter((address) => left?.includes(address) ?? true)
+      if (to.length === 0) return { ok: true }
+      const login = loginOf(settings)
+      const bytes = await compose(message, settings, plain)
+      const ended = await runSmtpSession({ ...settings, to }, login, bytes, signal)
+      const secrets = login === undefined ? [] : passwordEncodings(login)
+      // If all remaining recipients are rejected, that is a failure only if no recipient got the message earlier.
+      const refused = ended.ok || left !== undefined ? ended.refused : undefined
+      if (refused === undefined) return outcomeOf(ended as SmtpFailure, { plain, timeoutMs: settings.timeout, secrets })
+      const note = noteOf(refused, settings.to.length, secrets)
+      const again = refused.filter(({ reply }) => isTemporary(reply)).map(({ recipient }) => recipient)
+      const { messageId } = idsOf(message, settings.from)
+      return {
+        ok: true,
+        ref: messageId,
+        note,
+        ...(again.length === 0 ? {} : { rest: JSON.stringify(again) }),
+      }
+    })
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve()
+  }
+}
+
+/** Returns the remaining recipients, or undefined if the message goes to all of them. */
+function remainingRecipients(progress: string | undefined): readonly string[] | undefined {
+  const found = parseJson(progress ?? '')
+  return Array.isArray(found) ? found : undefined
+}
+
+function loginOf({ user, password }: SmtpSettings): Login | undefined {
+  return user === undefined || password === undefined ? undefined : { user, pass: password.reveal() }
+}
+
+/** Returns every encoding in which the password is sent, so that it can be redacted if the server echoes it. */
+function passwordEncodings({ user, pass }: Login): string[] {
+  const base64 = (text: string) => Buffer.from(text).toString('base64')
+  return [pass, base64(pass), base64(`\0${user}\0${pass}`)]
+}
+
+const CLOSING_MS = 1_000
+
+type Login = { readonly user: string; readonly pass: string }
+
+/**
+ * Runs one SMTP session for one message. It never throws for network or server errors, and always closes the
+ * connection.
+ */
+async function runSmtpSession(
+  settings: SmtpSettings,
+  login: Login | undefined,
+  message: Buffer,
+  signal: AbortSignal,
+): Promise<SmtpSuccess | SmtpFailure> {
+  const at = { stage: 'connect' as Stage, handed: false }
+  const pin = settings.tls === undefined || settings.security === 'none' ? undefined : loadPin(settings.tls)
+  if (pin?.ok === false) return { ok: false, ...at, why: 'untrusted', sentence: pin.sentence }
+  const late = new AbortController()
+  const clock = setTimeout(() => late.abort(), settings.timeout)
+  const stop = AbortSignal.any([signal, late.signal])
+  let socket: Socket | undefined
+  let server: SmtpSession | undefined
+  try {
+    // There must be no `await` between the socket connecting and the library taking it over.
+    socket = connect({ host: settings.host, port: settings.port })
+    await once(socket, 'connect', { signal: stop })
+    at.stage = 'greeting'
+    server = new SmtpSession(socket, settings, pin?.pin, stop)
+    await server.greet()
+    const refusal = server.refusal()
+    if (refusal !== undefined) return { ok: false, ...at, why: 'untrusted', sentence: refusal }
+    if (login !== undefined) {
+      at.stage = 'login'
+      await server.login(login)
+    }
+    at.stage = 'envelope'
+    const taken = await server.send(settings, message, () => {
+      at.stage = 'body'
+      at.handed = true
+    })
+    server.leave()
+    return taken
+  } catch (error) {
+    if (signal.aborted) return { ok: false, ...at, why: 'stopped' }
+    if (late.signal.aborted) return { ok: false, ...at, why: 'timeout' }
+    return toSmtpFailure(error, at)
+  } finally {
+    clearTimeout(clock)
+    if (server === undefined) socket?.destroy()
+    else server.close()
+  }
+}
+
+/** Wraps the SMTP library's connection so that each step is a promise, which also rejects if the connection fails. */
+class SmtpSession {
+  readonly #connection: SMTPConnection
+  readonly #pin: Pin | undefined
+  readonly #encrypted: boolean
+  readonly #failure = Promise.withResolvers<never>()
+  #hasQuit = false
+
+  constructor(socket: Socket, settings: SmtpSettings, pin: Pin | undefined, stop: AbortSignal) {
+    const { host, helo, timeout, security } = settings
+    this.#encrypted = security !== 'none'
+    this.#pin = pin
+    this.#connection = new SMTPConnection({
+      host,
+      connection: socket,
+      secure: security === 'tls',
+      requireTLS: security === 'starttls',
+      ignoreTLS: security === 'none',
+      ...(helo === undefined ? {} : { name: helo }),
+      // The pinned certificate is verified separately, before any credentials or mail are sent.
+      tls: pin === undefined ? {} : { secureContext: pin.context, rejectUnauthorized: false },
+      connectionTimeout: timeout,
+      greetingTimeout: timeout,
+      socketTimeout: timeout,
+      socketCloseTimeout: CLOSING_MS,
+    })
+    const { promise, reject } = this.#failure
+    promise.catch(() => {})
+    this.#connection.on('error', reject)
+    // After a 421, `end` fires just before the more informative error of the current step, so this rejection is
+    // deferred.
+    this.#connection.once('end', () => setImmediate(() => reject(Object.assign(new Error(), { code: 'ECONNECTION' }))))
+    stop.addEventListener('abort', () => reject(stop.reason), { once: true })
+  }
+
+  /** Runs the session up to the EHLO response, over TLS if configured. No secrets have been sent at that point. */
+  async greet(): Promise<void> {
+    await this.#step((done) => this.#connection.connect((error) => done(error)))
+  }
+
+  /** Returns why the connection cannot be trusted, or undefined if it can. */
+  refusal(): string | undefined {
+    if (!this.#encrypted) return undefined
+    const socket = this.#connection._socket
+    return socket instanceof TLSSocket ? this.#pin?.refusal(socket) : 'the connection is not encrypted'
+  }
+
+  async login(login: Login): Promise<void> {
+    const connection = this.#connection
+    if (!connection.allowsAuth) throw Object.assign(new Error(), { code: 'ENOAUTH' })
+    await this.#step((done) => connection.login({ user: login.user, pass: login.pass }, (error) => done(error)))
+  }
+
+  /** Sends the mail. `begun` is called after the server accepts the envelope, when the whole body is written. */
+  async send({ from, to }: SmtpSettings, message: Buffer, begun: () => void): Promise<SmtpSuccess> {
+    const body = Readable.from(bodyWithCallback(message, begun), { objectMode: false })
+    const envelope = { from, to: [...to], size: message.length }
+    const info = await this.#step<SMTPConnection.SentMessageInfo | undefined>((done) =>
+      this.#connection.send(envelope, body, (error, result) => done(error, result)),
+    )
+    return { ok: true, refused: refusalsOf((info?.rejectedErrors ?? []) as readonly LibraryRefusal[]) }
+  }
+
+  /** Sends QUIT without waiting for the reply. */
+  leave(): void {
+    this.#hasQuit = true
+    this.#connection.quit()
+    this.#connection.close()
+  }
+
+  /** Closes the connection immediately unless QUIT was sent. The TCP socket is left to the TLS socket that owns it. */
+  close(): void {
+    if (this.#hasQuit) return
+    const socket = this.#connection._socket
+    this.#connection.close()
+    if (socket) socket.destroy()
+  }
+
+  #step<T = unknown>(begin: (done: (error: unknown, value?: T) => void) => void): Promise<T | undefined> {
+    const step = new Promise<T | undefined>((resolve, reject) =>
+      begin((error, value) => (error === null || error === undefined ? resolve(value) : reject(error))),
+    )
+    return Promise.race([step, this.#failure.promise])
+  }
+}
+
+function* bodyWithCallback(message: Buffer, begun: () => void): Generator<Buffer> {
+  begun()
+  yield message
+}
+
+/** The stages of an SMTP session. */
+export const STAGES = ['connect', 'greeting', 'login', 'envelope', 'body'] as const
+type Stage = (typeof STAGES)[number]
+
+/** The details of a failed SMTP session. The reply comes from the server and is untrusted. */
+type SmtpFailure = {
+  readonly ok: false
+  readonly stage: Stage
+  readonly why: 'stopped' | 'timeout' | 'untrusted' | 'broken'
+  /** Whether the whole body was sent, including the terminating dot. */
+  readonly handed: boolean
+  /** The error code from the system or the SMTP library, such as ECONNREFUSED or EAUTH. */
+  readonly code?: string
+  /** The server's reply, if a reply ended the session. */
+  readonly reply?: string
+  readonly replyCode?: number
+  /** The command that the server replied to. */
+  readonly command?: string
+  /** The rejection of each recipient, if all of them were rejected. */
+  readonly refused?: readonly RejectedRecipient[]
+  /** The server's size limit, if the mail exceeds it. */
+  readonly maxBytes?: number
+  /** The description of a certificate problem. */
+  readonly sentence?: string
+}
+
+type RejectedRecipient = { readonly recipient: string; readonly reply: string }
+type SmtpSuccess = { readonly ok: true; readonly refused: readonly RejectedRecipient[] }
+
+type LibraryRefusal = { readonly recipient?: string; readonly response?: string }
+
+function refusalsOf(errors: readonly LibraryRefusal[]): readonly RejectedRecipient[] {
+  return errors.map(({ recipient = '', response = '' }) => ({ recipient, reply: response }))
+}
+
+/** The shape of the errors that the SMTP library throws. */
+type LibraryError = {
+  readonly message?: string
+  readonly code?: string
+  readonly originalCode?: string
+  readonly response?: string | false
+  readonly responseCode?: number | false
+  readonly command?: string | false
+  readonly rejectedErrors?: readonly LibraryRefusal[]
+  /** The failed system call. Only system errors have this field. */
+  readonly syscall?: string
+}
+
+function toSmtpFailure(error: unknown, at: Pick<SmtpFailure, 'stage' | 'handed'>): SmtpFailure {
+  const { message, code, originalCode, response, responseCode, command, rejectedErrors, syscall } =
+    error as LibraryError
+  const maxBytes = code === 'EMESSAGE' ? /larger than allowed (\d+)/.exec(message ?? '')?.[1] : undefined
+  return {
+    ok: false,
+    why: code === 'ETIMEDOUT' && syscall === undefined ? 'timeout' : 'broken',
+    ...at,
+    code: originalCode ?? code,
+    ...(typeof response === 'string' ? { reply: response } : {}),
+    ...(typeof responseCode === 'number' ? { replyCode: responseCode } : {}),
+    ...(maxBytes === undefined ? {} : { maxBytes: Number(maxBytes) }),
+    ...(typeof command === 'string' ? { command } : {}),
+    ...(rejectedErrors === undefined ? {} : { refused: refusalsOf(rejectedErrors) }),
+  }
+}
+
+type Refused = Extract<SendOutcome, { ok: false }>
+
+const TLS_CODE = /^(?:ETLS|ERR_TLS|ERR_SSL|CERT_|UNABLE_TO|DEPTH_ZERO|SELF_SIGNED|EPROTO$)/
+/** These reply codes mean that authentication is required, too weak or rejected (RFC 4954). */
+const AUTH_REPLY_CODES = new Set([530, 534, 535, 538])
+/** Matches Postfix and Exim replies that reject the client's HELO name or IP address rather than the message. */
+const CLIENT_REJECTED = /\b(?:helo|ehlo|client host)\b/i
+const STAGE_PHRASES: Readonly<Record<Stage, string>> = {
+  connect: 'while connecting',
+  greeting: 'before the greeting',
+  login: 'during the login',
+  envelope: 'before sending the message',
+  body: 'while sending the message',
+}
+
+/** The parameters of a delivery attempt, and the secrets to redact from the server's replies. */
+export type Attempt = { readonly plain: boolean; readonly timeoutMs: number; readonly secrets: readonly string[] }
+
+/**
+ * Classifies a failed session. A 4yz reply is retried. A 5yz reply is permanent (RFC 5321, 4.2.1) only if it rejects
+ * the message itself, because a login, greeting or certificate problem can be fixed while messages are queued.
+ */
+function outcomeOf(trouble: SmtpFailure, tried: Attempt): Refused {
+  const { stage, why, handed, replyCode } = trouble
+  const arrived = { mayHaveArrived: handed }
+  if (why === 'stopped') return refused('aborted', 'later', 'the call was cancelled', arrived)
+  if (why === 'timeout') {
+    const sentence = `the mail server timed out after ${durationText(tried.timeoutMs)}, ${STAGE_PHRASES[stage]}`
+    return refused('timeout', 'later', sentence, arrived)
+  }
+  if (why === 'untrusted') return refused('tls', 'later', trouble.sentence ?? 'the mail server cannot be trusted')
+  return replyCode === undefined ? classifyConnectionError(trouble, tried) : classifyReply(replyCode, trouble, tried)
+}
+
+function classifyConnectionError(
+  { stage, code = 'UNKNOWN', handed, maxBytes }: SmtpFailure,
+  { plain }: Attempt,
+): Refused {
+  if (TLS_CODE.test(code)) return refused('tls', 'later', `the secure connection to the mail server failed (${code})`)
+  if (code === 'ENOAUTH')
+    return refused('credentials-refused', 'later', 'the mail server does not support authentication')
+  if (code === 'EAUTH')
+    return refused('credentials-refused', 'later', 'the mail server offers no supported login method')
+  if (code === 'EMESSAGE') {
+    const max = maxBytes === undefined ? '' : `, which is ${maxBytes.toLocaleString('en')} bytes`
+    return refused('too-large', plain ? 'never' : 'plain', `the mail exceeds the size limit of the mail server${max}`)
+  }
+  if (code === 'EPROTOCOL') {
+    return refused('malformed-answer', 'later', 'the mail server does not speak SMTP', { mayHaveArrived: handed })
+  }
+  const sentence = stage === 'connect' ? 'the mail server is unreachable' : 'the mail server closed the connection'
+  return refused('unreachable', 'later', `${sentence} (${code}), ${STAGE_PHRASES[stage]}`, { mayHaveArrived: handed })
+}
+
+function classifyReply(
+  replyCode: number,
+  { stage, reply = '', command }: SmtpFailure,
+  { plain, secrets }: Attempt,
+): Refused {
+  const said = `the mail server replied ${redactedExcerpt(reply, secrets)}`
+  const degrade = plain ? 'never' : 'plain'
+  if (command === 'STARTTLS') return refused('tls', 'later', `STARTTLS is not available: ${said}`)
+  if (stage === 'login') return refused(replyCode < 500 ? 'server-error' : 'credentials-refused', 'later', said)
+  if (stage === 'connect' || stage === 'greeting' || replyCode < 500) return refused('server-error', 'later', said)
+  // Many servers delay the rejection of a greeting until the first recipient.
+  if (CLIENT_REJECTED.test(reply)) return refused('server-error', 'later', said)
+  if (AUTH_REPLY_CODES.has(replyCode)) return refused('credentials-refused', 'later', said)
+  // A 503 means that the session was in the wrong state, which a new session will fix.
+  if (replyCode === 503) return refused('server-error', 'later', said)
+  if (replyCode === 552 || /^\d{3}[ -]5\.(?:2\.3|3\.4)\b/.test(reply)) {
+    // In reply to RCPT TO, 552 is the obsolete form of 452 (RFC 5321, 4.5.3.1.10).
+    if (command === 'RCPT TO' && replyCode === 552) return refused('server-error', 'later', said)
+    return refused('too-large', degrade, said)
+  }
+  // A rejection after the body concerns the content. An earlier one concerns the sender or the recipients.
+  return refused('rejected', stage === 'body' ? degrade : 'never', said)
+}
+
+/**
+ * Reports whether a recipient's rejection is temporary. That includes 552, the obsolete form of 452 (RFC 5321,
+ * 4.5.3.1.10).
+ */
+function isTemporary(reply: string): boolean {
+  return /^(?:4\d\d|552)\b/.test(reply) || CLIENT_REJECTED.test(reply)
+}
+
+/** Returns a note that lists the recipients that the server rejected. */
+function noteOf(refusals: readonly RejectedRecipient[], all: number, secrets: readonly string[]): string | undefined {
+  const [first] = refusals
+  if (first === undefined) return undefined
+  const whom = refusals.map(({ recipient }) => recipient).join(', ')
+  const forNow = refusals.every(({ reply }) => isTemporary(reply)) ? ' for now' : ''
+  return `${refusals.length} of ${all} ${all === 1 ? 'recipient' : 'recipients'} ${refusals.length === 1 ? 'was' : 'were'} refused${forNow} (${whom}): ${redactedExcerpt(first.reply, secrets)}`
+}

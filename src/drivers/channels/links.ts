@@ -1,0 +1,41 @@
+import type { Message, MessageAlert } from '../../ports/notifier.ts'
+import { alertLines } from './wording.ts'
+
+const MAX_ADDRESS = 400
+
+/** Returns the alert's URLs that can be shown as links, each with a label. */
+export function links(alert: MessageAlert): { readonly word: string; readonly address: string }[] {
+  const found = [
+    { word: 'Open', address: safeWebUrl(alert.pageUrl) },
+    { word: 'Runbook', address: safeWebUrl(alert.runbookUrl) },
+    { word: 'Source', address: safeWebUrl(alert.link) },
+  ]
+  return found.flatMap(({ word, address }) => (address === undefined ? [] : [{ word, address }]))
+}
+
+/** Returns the lines of an alert without the URLs that `links` returns. A value that is not a web URL stays as text. */
+export function linesWithoutLinks(alert: MessageAlert, message: Message): string[] {
+  const { pageUrl, runbookUrl, link, ...rest } = alert
+  const asText = {
+    ...(pageUrl === undefined || safeWebUrl(pageUrl) !== undefined ? {} : { pageUrl }),
+    ...(runbookUrl === undefined || safeWebUrl(runbookUrl) !== undefined ? {} : { runbookUrl }),
+    ...(link === undefined || safeWebUrl(link) !== undefined ? {} : { link }),
+  }
+  return alertLines({ ...rest, ...asText }, message)
+}
+
+/**
+ * Encodes a web URL so that it is safe in any markup. Returns undefined if the URL is invalid, too long or contains
+ * credentials that could disguise its host (`https://bank@elsewhere`).
+ */
+export function safeWebUrl(text: string | undefined): string | undefined {
+  const url = URL.parse(text ?? '')
+  if (url === null || !/^https?:$/.test(url.protocol) || url.username !== '' || url.password !== '') return undefined
+  const address = url.href.replace(/[^A-Za-z0-9\-._~:/?#@!$&+,;=%[\]]/g, percentEncode)
+  return address.length <= MAX_ADDRESS ? address : undefined
+}
+
+/** Percent-encodes one character. A serialized URL contains only ASCII, so one byte is enough. */
+function percentEncode(character: string): string {
+  return `%${character.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`
+}

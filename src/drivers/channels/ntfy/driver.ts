@@ -1,0 +1,108 @@
+import { z } from 'zod'
+import { InMemorySecret } from '../../../config/secret.ts'
+import { duration, secret } from '../../../config/values.ts'
+import { pinning } from '../../../io/tls/pinning.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { SettingsOf } from '../../../ports/settings.ts'
+import { serverAddress, tryDecode } from '../addresses.ts'
+import { type Options, optionsOf } from '../short-url.ts'
+
+export const TOPIC = /^[-_A-Za-z0-9]{1,64}$/
+
+export const schema = z
+  .strictObject({
+    server: serverAddress().prefault('https://ntfy.sh').describe('The ntfy server.'),
+    topic: z
+      .union([z.string().regex(TOPIC, 'a topic has 1 to 64 letters, digits, dashes and underscores'), secret('token')])
+      .describe('The topic. On a public server, anyone who knows it can read the messages, so give it as a secret.'),
+    token: secret('token').optional().describe('An access token, if the server requires one.'),
+    username: z.string().min(1).optional().describe('A user name to use with `password` instead of a token.'),
+    password: secret().optional().describe('Password of the user.'),
+    tls: pinning().optional(),
+    timeout: duration(100, 60_000).prefault('10s').describe('The timeout for sending one message.'),
+  })
+  .refine(({ username, password }) => (username === undefined) === (password === undefined), {
+    error: 'username and password must be set together',
+    path: ['username'],
+  })
+  .refine(({ token, username }) => token === undefined || username === undefined, {
+    error: 'set either token or username and password, not both',
+    path: ['token'],
+  })
+
+export type NtfySettings = SettingsOf<typeof schema> & {
+  /** Extra fields to send with every message. Only a short URL can set them. */
+  readonly also?: Readonly<Record<string, string>>
+}
+
+const URL_FORMAT =
+  'ntfy://HOST/TOPIC, with USER:PASSWORD@ before the host or ?token=TOKEN, and ?scheme=http without TLS'
+
+const NAMES = {
+  scheme: 'scheme',
+  token: 'token',
+  disabletls: 'disabletls',
+  disabletlsverification: 'unverified',
+  cache: 'cache',
+  firebase: 'firebase',
+  email: 'email',
+}
+/** `delay` is rejected rather than ignored, because an alert must not be delayed on purpose. */
+const IGNORED = ['title', 'tags', 'priority', 'actions', 'click', 'attach', 'filename', 'icon', 'markdown']
+
+/** The channel driver for ntfy.sh and self-hosted ntfy servers. */
+export const ntfyDriver = {
+  type: 'ntfy',
+  schema,
+  // ntfy allows each visitor a burst of 60 requests, then one every 5 s. Some are reserved for reading messages back.
+  rate: { burst: 50, refillMs: 5000 },
+  schemes: ['ntfy'],
+  fromUrl,
+  async create(name, settings) {
+    const { NtfyNotifier } = await import('./notifier.ts')
+    return new NtfyNotifier(name, settings)
+  },
+} satisfies ChannelDriver<NtfySettings>
+
+function fromUrl(url: URL): ShortUrlResult<NtfySettings> {
+  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${URL_FORMAT}` }) as const
+  const [username, password] = [tryDecode(url.username), tryDecode(url.password)]
+  const topic = tryDecode(url.pathname.replace(/^\/|\/$/g, ''))
+  const options = optionsOf(url, NAMES, IGNORED)
+  if (url.host === '') return wrong('the host is missing')
+  if (topic === undefined || !TOPIC.test(topic)) return wrong('exactly one topic must follow the host')
+  if (options === undefined) {
+    return wrong('only scheme, token, disabletls, disabletlsverification, cache, firebase and email may follow the ?')
+  }
+  const [isPlain, trustsAnybody] = [options.isYes('disabletls', false), options.isYes('unverified', false)]
+  const scheme = isPlain === true ? 'http' : (options.get('scheme') ?? 'https')
+  if (scheme !== 'https' && scheme !== 'http') return wrong('scheme must be http or https')
+  if (isPlain === undefined || trustsAnybody === undefined) return wrong('disabletls... must be yes or no')
+  if (username === undefined || password === undefined) return wrong('the user or the password is not percent-encoded')
+  if (username !== '' && password === '') return wrong('the password is missing')
+  // By the convention of other programs, a password without a user is a token.
+  const bearer = options.get('token') ?? (username === '' && password !== '' ? password : undefined)
+  if (bearer !== undefined && username !== '') return wrong('use either a token or a user and password, not both')
+  return {
+    ok: true,
+    settings: {
+      server: `${scheme}://${url.host}`,
+      topic: new InMemorySecret(topic),
+      ...(bearer === undefined ? {} : { token: new InMemorySecret(bearer) }),
+      ...(username === '' ? {} : { username, password: new InMemorySecret(password) }),
+      ...(trustsAnybody ? { tls: { verify: false } } : {}),
+      ...extraFieldsOf(options),
+      timeout: 10_000,
+    },
+  }
+}
+
+/**
+ * Keeps the options that bypass the cache, bypass Firebase or forward by email, because ignoring them would be unsafe.
+ */
+function extraFieldsOf(options: Options): Pick<NtfySettings, 'also'> {
+  const disabledField = (name: 'cache' | 'firebase') => (options.isYes(name, true) === true ? {} : { [name]: 'no' })
+  const email = options.get('email')
+  const also = { ...disabledField('cache'), ...disabledField('firebase'), ...(email === undefined ? {} : { email }) }
+  return Object.keys(also).length === 0 ? {} : { also }
+}

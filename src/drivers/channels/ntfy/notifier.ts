@@ -1,0 +1,239 @@
+import { createHash } from 'node:crypto'
+import { SecretMissing } from '../../../config/secret.ts'
+import { fullBucket, takeToken, untilNextTokenMs } from '../../../core/alerts/delivery/rate.ts'
+import { parseJsonObject } from '../../../core/json.ts'
+import { type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
+import type { Message, Notifier, ReadBack, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import { safeWebUrl } from '../links.ts'
+import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from '../outcome.ts'
+import type { PostResult } from '../parts.ts'
+import { sendText } from '../send-text.ts'
+import type { TextLimits, TextPart } from '../text-parts.ts'
+import { oneLine, truncate } from '../wording.ts'
+import type { NtfySettings } from './driver.ts'
+
+/** How long a visitor must wait for the next request after using up its burst. */
+const REFILL_MS = 5_000
+/** The error code for an exhausted daily quota, which resets at midnight UTC. */
+const QUOTA_CODE = 42_908
+const QUOTA_WAIT_MS = 15 * 60_000
+
+/** The rate at which notifications may be cleared. It uses the part of ntfy.sh's limit that messages leave free. */
+const CLEAR_RATE = { burst: 8, refillMs: 60_000 }
+
+type Access = {
+  readonly topic: string
+  readonly headers: Readonly<Record<string, string>>
+  readonly secrets: readonly string[]
+}
+
+/**
+ * Publishes to an ntfy topic. See docs.ntfy.sh (publishing as JSON, subscribing by API) and server/errors.go. Since
+ * ntfy 2.16, an outdated notification can be cleared from phones (`/TOPIC/SEQUENCE/clear` in server/server.go).
+ * Notifications are not edited in place, because Android makes no sound for an edit and people wait for the resolution.
+ */
+export class NtfyNotifier implements Notifier {
+  readonly name: string
+  readonly type = 'ntfy'
+  readonly edits = 'end'
+  readonly #settings: NtfySettings
+  #clears = fullBucket(CLEAR_RATE, performance.now())
+
+  constructor(name: string, settings: NtfySettings) {
+    this.name = name
+    this.#settings = settings
+  }
+
+  send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+    return withSecrets(async () => {
+      const access = this.#access()
+      const { plain, edit, update } = request
+      if (edit !== undefined && update === true) {
+        await this.#clear(edit, access, signal)
+        return { ok: true }
+      }
+      const message = withEscapedTitle(request.message)
+      const limits = plain ? PLAIN_LIMITS : LIMITS
+      const way = { withinMs: this.#settings.timeout, signal }
+      const outcome = await sendText({ ...request, message }, limits, way, async (part) => {
+        const form = { topic: access.topic, also: this.#settings.also, plain }
+        const answer = await this.#call('/', access, signal, JSON.stringify(publication(message, part, form)))
+        return answer.ok ? toPostResult(answer, access, plain) : noResponse(answer)
+      })
+      if (outcome.ok && edit !== undefined) await this.#clear(edit, access, signal)
+      // An alert's `ref` is stored only if the notification can be cleared later. Other messages need it for reading
+      // back.
+      const isRemembered = !outcome.ok || message.kind !== 'alerts' || outcome.ref?.split(' ').length === 3
+      return isRemembered ? outcome : { ok: true }
+    })
+  }
+
+  /** Clears an outdated notification on a best-effort basis. A stale one is harmless and must not delay a message. */
+  async #clear(ref: string, access: Access, signal: AbortSignal): Promise<void> {
+    const [, , sequence] = ref.split(' ')
+    const nowMs = performance.now()
+    if (sequence === undefined || untilNextTokenMs(this.#clears, CLEAR_RATE, nowMs) > 0) return
+    this.#clears = takeToken(this.#clears, CLEAR_RATE, nowMs)
+    await this.#call(`/${access.topic}/${sequence}/clear`, access, signal, '', 'PUT')
+  }
+
+  #call(path: string, { headers }: Access, signal: AbortSignal, body?: string, method?: 'PUT') {
+    const { server, timeout, tls } = this.#settings
+    return httpCall({
+      url: `${server}${path}`,
+      headers: { ...(body ? { 'content-type': 'application/json' } : {}), ...headers },
+      timeoutMs: timeout,
+      signal,
+      method,
+      body,
+      tls,
+    })
+  }
+
+  /**
+   * Checks whether the message arrived. It needs read access to the topic, and finds nothing on a server without a
+   * cache.
+   */
+  async readBack(ref: string, signal: AbortSignal): Promise<ReadBack> {
+    const [, id, time] = /^([A-Za-z0-9]+) (\d+)(?: [A-Za-z0-9]+)?$/.exec(ref) ?? []
+    if (id === undefined || time === undefined) return { ok: false, sentence: 'the message has no usable id' }
+    try {
+      const access = this.#access()
+      const { topic, secrets } = access
+      // `since` is a time, because a message ID would return only the later messages.
+      const answer = await this.#call(`/${topic}/json?poll=1&since=${time}&id=${id}`, access, signal)
+      if (!answer.ok) return { ok: false, sentence: answer.sentence }
+      if (answer.status !== 200)
+        return { ok: false, sentence: failureFromStatus(answer, errorTextOf(answer, secrets)).sentence }
+      const ids = answer.text.split('\n').flatMap((line) => (line.trim() === '' ? [] : [parseJsonObject(line)?.id]))
+      if (ids.includes(undefined)) return { ok: false, sentence: 'the response is not a list of messages' }
+      return { ok: true, found: ids.includes(id) }
+    } catch (error) {
+      if (error instanceof SecretMissing) return { ok: false, sentence: error.message }
+      throw error
+    }
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve()
+  }
+
+  #access(): Access {
+    const { topic, token, username, password } = this.#settings
+    const revealed = typeof topic === 'string' ? topic : topic.reveal()
+    const secrets = typeof topic === 'string' ? [] : [revealed]
+    if (token !== undefined) {
+      const bearer = token.reveal()
+      return { topic: revealed, headers: { authorization: `Bearer ${bearer}` }, secrets: [...secrets, bearer] }
+    }
+    if (username === undefined || password === undefined) return { topic: revealed, headers: {}, secrets }
+    const pair = `${username}:${password.reveal()}`
+    const basic = Buffer.from(pair).toString('base64')
+    const headers = { authorization: `Basic ${basic}` }
+    return { topic: revealed, headers, secrets: [...secrets, pair, basic, password.reveal()] }
+  }
+}
+
+function toPostResult(answer: HttpResponse, { secrets }: Access, plain: boolean): PostResult {
+  const { id, time, code, sequence_id: sequence } = parseJsonObject(answer.text) ?? {}
+  if (answer.status === 200) {
+    if (typeof id === 'string' && /^[A-Za-z0-9]{1,64}$/.test(id)) {
+      // A server that supports sequences returns the sequence ID of the message.
+      const known = typeof sequence === 'string' && /^[A-Za-z0-9]{1,64}$/.test(sequence) ? ` ${sequence}` : ''
+      return { ok: true, id: `${id} ${Number(time) || 0}${known}` }
+    }
+    return refused('malformed-answer', 'later', 'the response has no message ID: check that this is an ntfy server', {
+      mayHaveArrived: true,
+    })
+  }
+  const refusal = finalIfPlain(failureFromStatus(answer, errorTextOf(answer, secrets)), plain)
+  if (answer.status !== 429 || refusal.retryAfterMs !== undefined) return refusal
+  return { ...refusal, retryAfterMs: code === QUOTA_CODE ? QUOTA_WAIT_MS : REFILL_MS }
+}
+
+function errorTextOf({ text }: HttpResponse, secrets: readonly string[]): string {
+  const { error } = parseJsonObject(text) ?? {}
+  return typeof error === 'string' ? redactedExcerpt(error, secrets) : ''
+}
+
+const ACTIONS_MAX = 3
+
+/**
+ * According to ntfy's documentation, a message over 4096 bytes becomes an attachment, and the JSON body may be twice
+ * that size. Text is measured JSON-encoded, so that a message full of quotes leaves room for the other fields. Titles
+ * have no documented limit, but some servers enforce one.
+ */
+const LIMITS: TextLimits = {
+  maxTitle: 250,
+  maxText: 4096,
+  size: (text) => Buffer.byteLength(JSON.stringify(text)) - 2,
+}
+
+/** The fallback limits for a server that has a lower `message-size-limit` or rejected the rich form. */
+const PLAIN_LIMITS: TextLimits = { ...LIMITS, maxText: 1000 }
+
+/**
+ * Builds the JSON body that is posted to the server's root. ntfy renders Markdown only on request, so text is not
+ * escaped.
+ */
+function publication(
+  message: Message,
+  part: TextPart,
+  { topic, also, plain }: { readonly topic: string; readonly also?: NtfySettings['also']; readonly plain: boolean },
+): object {
+  const { title, text } = part
+  const basic = { ...also, topic, title, message: text, priority: priorityOf(message, part) }
+  if (plain) return basic
+  const click = linkOf(part)
+  const actions = runbooksOf(part)
+  return {
+    ...basic,
+    tags: [message.status, `severity-${message.severity}`, ...(message.kind === 'alerts' ? [] : [message.kind])],
+    click,
+    ...(actions.length === 0 ? {} : { actions }),
+    sequence_id: sequenceOf(message, part),
+  }
+}
+
+/** Returns a priority from 1 to 5. Only the first part of a message is audible. */
+function priorityOf({ kind, status, severity }: Message, { first }: TextPart): number {
+  if (first > 0 || kind === 'drill') return 2
+  const loud = { info: 2, warning: 3, critical: 4, emergency: 5 }[severity]
+  return status === 'resolved' ? Math.min(loud, 3) : loud
+}
+
+/**
+ * Returns a sequence ID of at most 64 letters and digits. With it, a message that is resent after a lost response
+ * replaces the first copy on the phone. Servers older than ntfy 2.16 ignore it.
+ */
+function sequenceOf({ key }: Message, { first }: TextPart): string {
+  return createHash('sha256').update(`${key} ${first}`).digest('hex').slice(0, 32)
+}
+
+/**
+ * Breaks up MIME encoded words, which ntfy would decode in any title. This must happen before the title is measured.
+ */
+function withEscapedTitle(message: Message): Message {
+  return { ...message, title: message.title.replaceAll('=?', '= ?') }
+}
+
+function linkOf({ alerts }: TextPart): string | undefined {
+  for (const { pageUrl, link, runbookUrl } of alerts) {
+    const found = safeWebUrl(pageUrl) ?? safeWebUrl(link) ?? safeWebUrl(runbookUrl)
+    if (found !== undefined) return found
+  }
+  return undefined
+}
+
+function runbooksOf({ alerts }: TextPart): object[] {
+  const found = new Map<string, string>()
+  for (const { runbookUrl, labels } of alerts) {
+    const url = safeWebUrl(runbookUrl)
+    if (url !== undefined && !found.has(url)) found.set(url, oneLine(labels.alertname ?? ''))
+  }
+  return [...found].slice(0, ACTIONS_MAX).map(([url, name]) => ({
+    action: 'view',
+    label: found.size === 1 || name === '' ? 'Runbook' : truncate(`Runbook ${name}`, 40),
+    url,
+  }))
+}

@@ -1,0 +1,82 @@
+import { SecretMissing } from '../../config/secret.ts'
+import type { HttpFailure, HttpResponse } from '../../io/http-client/call.ts'
+import { withoutSecrets } from '../../io/process/last-words.ts'
+import type { NotifyFailure, SendOutcome } from '../../ports/notifier.ts'
+
+type Refused = Extract<SendOutcome, { ok: false }>
+
+export function refused(
+  code: NotifyFailure,
+  advice: Refused['advice'],
+  sentence: string,
+  more: Pick<Refused, 'retryAfterMs' | 'progress'> & { readonly mayHaveArrived?: boolean } = {},
+): Refused {
+  const { mayHaveArrived = false, ...rest } = more
+  return { ok: false, code, advice, sentence, mayHaveArrived, ...rest }
+}
+
+/** Returns the outcome of a request that got no response. Such a request is always retried. */
+export function noResponse(failure: HttpFailure): Refused {
+  const { code, sentence, mayHaveArrived } = failure
+  return refused(code, 'later', sentence, { mayHaveArrived })
+}
+
+/**
+ * Maps an unsuccessful HTTP status to a failure, for statuses that the service does not document specifically. A
+ * redirect is not followed, so it counts as a wrong URL.
+ */
+export function failureFromStatus(answer: HttpResponse, words = ''): Refused {
+  const { status, retryAfterMs, sentBytes } = answer
+  const said = words === '' ? `the server returned HTTP ${status}` : `the server returned HTTP ${status}: ${words}`
+  const wait = retryAfterMs === undefined ? {} : { retryAfterMs }
+  if (status === 429) return refused('rate-limited', 'later', said, wait)
+  if (status === 408 || status === 425) return refused('timeout', 'later', said, wait)
+  if (status >= 500) return refused('server-error', 'later', said, { ...wait, mayHaveArrived: status === 504 })
+  if (status === 401 || status === 403) return refused('credentials-refused', 'never', said)
+  if (status === 404 || status === 410) return refused('not-found', 'never', said)
+  if (status === 413) {
+    const size = sentBytes === undefined ? '' : ` of ${sentBytes.toLocaleString('en')} bytes`
+    return refused('too-large', 'plain', `the message${size} is too large: ${said}`)
+  }
+  if (status >= 300 && status < 400) {
+    return refused('rejected', 'never', `${said}, a redirect, which is not followed: give the final address`)
+  }
+  if (status >= 400) return refused('rejected', 'plain', said)
+  return refused('malformed-answer', 'later', said, { mayHaveArrived: true })
+}
+
+/** Runs `send` and turns an unreadable secret into a retryable failure. */
+export async function withSecrets(send: () => Promise<SendOutcome>): Promise<SendOutcome> {
+  try {
+    return await send()
+  } catch (error) {
+    if (error instanceof SecretMissing) return refused('secret-missing', 'later', error.message)
+    throw error
+  }
+}
+
+/** Makes a failure permanent if it advises the plain form and the plain form was already used. */
+export function finalIfPlain(refusal: Refused, plain: boolean): Refused {
+  return plain && refusal.advice === 'plain' ? { ...refusal, advice: 'never' } : refusal
+}
+
+/** Turns a permanently rejected edit into the advice to send a new message, which the service may still accept. */
+export function resendIfFinal<Outcome extends { readonly ok: true }>(
+  outcome: Outcome | Refused,
+  plain: boolean,
+): Outcome | Refused {
+  if (outcome.ok) return outcome
+  return finalIfPlain(outcome, plain).advice === 'never' ? { ...outcome, advice: 'anew' } : outcome
+}
+
+/**
+ * Returns a short, printable excerpt of an untrusted response. Services often echo their input, so secrets are redacted
+ * in all their common encodings.
+ */
+export function redactedExcerpt(text: string, secrets: readonly string[] = []): string {
+  return withoutSecrets(text, secrets)
+    .replace(/[\p{Cc}\p{Cf}\s]+/gu, ' ')
+    .trim()
+    .slice(0, 200)
+    .toWellFormed()
+}

@@ -1,0 +1,80 @@
+import type { Message, MessageAlert } from '../../ports/notifier.ts'
+import { isValidTimestamp, plainText, titleLine, truncate } from './wording.ts'
+
+/** The payload version. Fields may be added within a version, so consumers should ignore unknown fields. */
+export const PAYLOAD_VERSION = '1'
+
+const SHORT_LINE = 300
+const SHORT_TEXT = 2000
+
+/**
+ * Serializes a message as the JSON object that the webhook channel posts and the command channel reads.
+ *
+ * - `version` is '1'. `key` is the same for every attempt, so receivers can deduplicate. `thread` is the same for all
+ * messages about the same subject.
+ * - `kind` is alerts, digest, drill or test. `status` is firing, resolved or notice. `severity` is info, warning,
+ * critical or emergency. `sender` is the name of this watchdog, and `createdAt` is when the message was created.
+ * - `title` and `text` are the plain-text rendering. `late` is a sentence that is present if delivery was delayed.
+ * - Each of the `alerts` has `fingerprint` (16 hex digits), `event` (firing, escalated, reminder, resolved, notice or
+ * update), `status`, `severity`, `summary`, `description`, `labels`, `annotations`, `startsAt`, `endsAt`, `runbookUrl`,
+ * `link`, `pageUrl` (its card on the status page), `acknowledgedBy`, `folded` (the number of alerts that it inhibits)
+ * and `timeline` (`at`, `sentence`).
+ *
+ * Times are RFC 3339 in UTC. Unknown values are omitted. Text is not escaped and may contain anything that a label can.
+ * With `short`, long texts are truncated, and the annotations and the timeline are empty.
+ */
+export function payloadText(message: Message, short = false): string {
+  // JSON can encode a lone surrogate, but many parsers then reject the whole document.
+  const whole = (_key: string, value: unknown) => (typeof value === 'string' ? value.toWellFormed() : value)
+  return JSON.stringify(payloadOf(message, short), whole)
+}
+
+function payloadOf(message: Message, short: boolean): object {
+  const { key, thread, kind, status, severity, late, sender, createdMs } = message
+  const text = plainText(message)
+  return {
+    version: PAYLOAD_VERSION,
+    key,
+    thread,
+    kind,
+    status,
+    severity,
+    sender,
+    createdAt: timeOf(createdMs),
+    title: titleLine(message),
+    text: short ? truncate(text, SHORT_TEXT) : text,
+    late,
+    alerts: message.alerts.map((alert) => alertOf(alert, short)),
+  }
+}
+
+function alertOf(alert: MessageAlert, short: boolean): object {
+  const { fingerprint, event, status, severity, folded, pageUrl, runbookUrl, link, acknowledgedBy } = alert
+  const line = (text: string) => (short ? truncate(text, SHORT_LINE) : text)
+  const annotations = Object.fromEntries(
+    Object.entries(alert.annotations).map(([name, value]) => [name.toWellFormed(), value]),
+  )
+  const labels = Object.entries(alert.labels).map(([name, value]) => [name.toWellFormed(), line(value)])
+  return {
+    fingerprint,
+    event,
+    status,
+    severity,
+    summary: line(alert.summary),
+    description: line(alert.description),
+    labels: Object.fromEntries(labels),
+    annotations: short ? {} : annotations,
+    startsAt: timeOf(alert.startsMs),
+    endsAt: timeOf(alert.endsMs),
+    runbookUrl,
+    link,
+    pageUrl,
+    acknowledgedBy,
+    folded,
+    timeline: short ? [] : alert.timeline.map(({ atMs, sentence }) => ({ at: timeOf(atMs), sentence })),
+  }
+}
+
+function timeOf(ms: number | undefined): string | undefined {
+  return ms !== undefined && isValidTimestamp(ms) ? new Date(ms).toISOString() : undefined
+}

@@ -1,0 +1,78 @@
+import { z } from 'zod'
+import { InMemorySecret } from '../../../config/secret.ts'
+import { duration, secret } from '../../../config/values.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { SettingsOf } from '../../../ports/settings.ts'
+import { serverAddress, tryDecode } from '../addresses.ts'
+import { optionsOf } from '../short-url.ts'
+
+const DEVICES = /^[A-Za-z0-9_-]{1,25}(?:,[A-Za-z0-9_-]{1,25})*$/
+
+export const schema = z.strictObject({
+  token: secret('token').describe('Token of your application in Pushover.'),
+  user: secret('token').describe('Key of the user or group to notify.'),
+  device: z
+    .string()
+    .regex(DEVICES, 'names of devices, separated by commas, are expected')
+    .optional()
+    .describe('The devices to notify, separated by commas. By default, all devices of the user are notified.'),
+  sound: z
+    .string()
+    .regex(/^[A-Za-z0-9_-]{1,30}$/, 'the name of a sound is expected')
+    .optional()
+    .describe('The sound to play instead of the user’s default.'),
+  untilAcknowledged: z
+    .enum(['never', 'emergency', 'critical'])
+    .prefault('emergency')
+    .describe(
+      'The lowest severity at which Pushover repeats a message until it is acknowledged on a phone (its priority 2). Below that severity, critical alerts have priority 1, which bypasses the quiet hours of the phone.',
+    ),
+  repeatEvery: duration(30_000, 10_800_000).prefault('1m').describe('How often such a message is repeated.'),
+  repeatFor: duration(30_000, 10_800_000).prefault('1h').describe('For how long it is repeated.'),
+  apiUrl: serverAddress().prefault('https://api.pushover.net').describe('The base URL of the Pushover API.'),
+  timeout: duration(100, 60_000).prefault('10s').describe('The timeout for sending one message.'),
+})
+
+export type PushoverSettings = SettingsOf<typeof schema>
+
+const FORM = 'pushover://shoutrrr:TOKEN@USER, with ?devices=ONE,OTHER for some of the devices only'
+const KEY = /^[A-Za-z0-9]{1,64}$/
+
+/** The channel driver for Pushover, which repeats the most urgent messages until they are acknowledged. */
+export const pushoverDriver = {
+  type: 'pushover',
+  schema,
+  // Pushover has a monthly message quota and allows at most two concurrent requests.
+  rate: { burst: 20, refillMs: 2000 },
+  schemes: ['pushover'],
+  fromUrl,
+  async create(name, settings) {
+    const { PushoverNotifier } = await import('./notifier.ts')
+    return new PushoverNotifier(name, settings)
+  },
+} satisfies ChannelDriver<PushoverSettings>
+
+function fromUrl(url: URL): ShortUrlResult<PushoverSettings> {
+  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${FORM}` }) as const
+  const token = tryDecode(url.password)
+  const options = optionsOf(url, { devices: 'device' }, ['priority', 'title'])
+  if (token === undefined || !KEY.test(token)) return wrong('the token of the application is missing')
+  if (!KEY.test(url.host)) return wrong('the key of the user is missing')
+  if (url.pathname !== '' && url.pathname !== '/') return wrong('a path is not allowed')
+  if (options === undefined) return wrong('only devices is allowed after the question mark')
+  const device = options.get('device') ?? ''
+  if (device !== '' && !DEVICES.test(device)) return wrong('devices must be a comma-separated list of names')
+  return {
+    ok: true,
+    settings: {
+      token: new InMemorySecret(token),
+      user: new InMemorySecret(url.host),
+      ...(device === '' ? {} : { device }),
+      untilAcknowledged: 'emergency',
+      repeatEvery: 60_000,
+      repeatFor: 3_600_000,
+      apiUrl: 'https://api.pushover.net',
+      timeout: 10_000,
+    },
+  }
+}

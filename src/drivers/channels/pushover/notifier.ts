@@ -1,0 +1,172 @@
+import { createHash } from 'node:crypto'
+import { parseJsonObject } from '../../../core/json.ts'
+import { type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
+import type { Message, Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import { safeWebUrl } from '../links.ts'
+import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from '../outcome.ts'
+import { type PostResult, readProgress } from '../parts.ts'
+import { sendText } from '../send-text.ts'
+import type { TextLimits, TextPart } from '../text-parts.ts'
+import type { PushoverSettings } from './driver.ts'
+
+/** The delay after a server error, as Pushover's documentation requires. */
+const PAUSE_MS = 5_000
+/** How often to retry while the monthly quota is exhausted. The user may buy more messages before the month ends. */
+const QUOTA_WAIT_MS = 3_600_000
+
+/** A receipt has 30 letters and digits, which distinguishes it from a request ID. */
+const RECEIPT = /^[A-Za-z0-9]{30}$/
+
+/**
+ * Sends messages to a Pushover user or group. It cancels the repetition of an emergency message once the alert is
+ * resolved or acknowledged in the watchdog. See pushover.net/api and pushover.net/api/receipts.
+ */
+export class PushoverNotifier implements Notifier {
+  readonly name: string
+  readonly type = 'pushover'
+  readonly edits = 'end'
+  readonly #settings: PushoverSettings
+
+  constructor(name: string, settings: PushoverSettings) {
+    this.name = name
+    this.#settings = settings
+  }
+
+  /** Sends the message. Only a repeating message gets a `ref`, which consists of its tag and its receipts. */
+  send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+    return withSecrets(async () => {
+      const { timeout } = this.#settings
+      const [token, user] = [this.#settings.token.reveal(), this.#settings.user.reveal()]
+      const { message, plain, edit, update, progress } = request
+      const cancelFailure = edit === undefined ? undefined : await this.#cancelRepeats(edit.split(' '), token, signal)
+      if (cancelFailure !== undefined) return cancelFailure
+      if (update === true) return { ok: true }
+      let isRepeated = false
+      const ids = [...readProgress(progress).ids]
+      const outcome = await sendText(request, LIMITS, { withinMs: timeout, signal }, async (part) => {
+        const form = formOf(message, part, this.#settings, plain)
+        const answer = await this.#call('messages.json', { token, user, ...form }, signal)
+        const posted = answer.ok ? toPostResult(answer, [token, user], plain) : noResponse(answer)
+        if (posted.ok) ids.push(posted.id)
+        isRepeated ||= form.tags !== undefined
+        return posted
+      })
+      const receipts = ids.filter((id) => RECEIPT.test(id))
+      if (!outcome.ok || (!isRepeated && receipts.length === 0)) return outcome.ok ? { ok: true } : outcome
+      return { ok: true, ref: [tagOf(message), ...receipts].join(' ') }
+    })
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve()
+  }
+
+  /**
+   * Cancels the repetition of a message and returns the failure, if any. An unknown or expired receipt is not a
+   * failure.
+   */
+  async #cancelRepeats([tag = '', ...receipts]: readonly string[], token: string, signal: AbortSignal) {
+    for (const path of [...receipts.map((receipt) => `${receipt}/cancel`), `cancel_by_tag/${tag}`]) {
+      const answer = await this.#call(`receipts/${path}.json`, { token }, signal)
+      if (!answer.ok) return noResponse(answer)
+      if (answer.status === 429 || answer.status >= 500) return failureFromStatus(answer)
+    }
+    return undefined
+  }
+
+  #call(path: string, form: Readonly<Record<string, string>>, signal: AbortSignal) {
+    const { apiUrl, timeout } = this.#settings
+    return httpCall({
+      url: `${apiUrl}/1/${path}`,
+      headers: { 'content-type': 'application/x-www-form-urlencoded' },
+      body: new URLSearchParams(form).toString(),
+      timeoutMs: timeout,
+      signal,
+    })
+  }
+}
+
+function toPostResult(answer: HttpResponse, secrets: readonly string[], plain: boolean): PostResult {
+  const { status: said, request, receipt, token, user, errors } = parseJsonObject(answer.text) ?? {}
+  if (answer.status === 200 && said === 1) return { ok: true, id: String(receipt ?? request) }
+  const words = redactedExcerpt(Array.isArray(errors) ? errors.map(String).join(', ') : '', secrets)
+  const sentence =
+    words === '' ? `the server returned HTTP ${answer.status}` : `the server returned HTTP ${answer.status}: ${words}`
+  if (answer.status === 200) {
+    return refused('malformed-answer', 'later', 'the response does not confirm that the message was accepted', {
+      mayHaveArrived: true,
+    })
+  }
+  const refusal = failureFromStatus(answer, words)
+  // The quota is checked first, because Pushover has also reported the token as invalid when the quota was exhausted.
+  const usedUp = answer.status === 429 || (answer.status === 400 && /exceeded .*limit/i.test(words))
+  if (usedUp) return refused('rate-limited', 'later', sentence, { retryAfterMs: waitOf(answer) })
+  if (answer.status >= 500) return { ...refusal, retryAfterMs: Math.max(PAUSE_MS, refusal.retryAfterMs ?? 0) }
+  if (token === 'invalid' || user === 'invalid') return refused('credentials-refused', 'never', sentence)
+  return finalIfPlain(refusal, plain)
+}
+
+function waitOf({ headers, retryAfterMs }: HttpResponse): number {
+  if (retryAfterMs !== undefined) return retryAfterMs
+  const resetMs = Number(headers['x-limit-app-reset']) * 1000
+  if (!Number.isFinite(resetMs)) return PAUSE_MS
+  return Math.min(Math.max(PAUSE_MS, resetMs - Date.now()), QUOTA_WAIT_MS)
+}
+
+/** Pushover documents its limits in characters. Counting UTF-16 code units never gives a smaller number. */
+const LIMITS: TextLimits = { maxTitle: 250, maxText: 1024, size: (text) => text.length }
+
+/**
+ * Builds the form fields, except for the token and user. The plain form omits optional fields, so that an unknown
+ * device or sound cannot block an alert. `html` is not set, so HTML is shown as text.
+ */
+function formOf(
+  message: Message,
+  part: TextPart,
+  settings: PushoverSettings,
+  plain: boolean,
+): Readonly<Record<string, string>> {
+  const { title, text } = part
+  const priority = priorityOf(message, part, settings)
+  const { repeatEvery, repeatFor, device, sound } = settings
+  const basic = { title, message: text, priority: String(priority) }
+  const repeat = {
+    retry: String(Math.ceil(repeatEvery / 1000)),
+    expire: String(Math.ceil(repeatFor / 1000)),
+    tags: tagOf(message),
+  }
+  const form = priority === 2 ? { ...basic, ...repeat } : basic
+  if (plain) return form
+  return {
+    ...form,
+    ...linkOf(part),
+    ...(device === undefined ? {} : { device }),
+    ...(sound === undefined ? {} : { sound }),
+  }
+}
+
+/** Returns the tag for cancelling a message's repetition, which also covers attempts whose response was lost. */
+function tagOf({ key }: Pick<Message, 'key'>): string {
+  return createHash('sha256').update(key).digest('hex').slice(0, 32)
+}
+
+/** Returns a priority from -2 to 2. Only the first part of a message is audible or has to be acknowledged. */
+function priorityOf({ kind, status, severity }: Message, { first }: TextPart, settings: PushoverSettings): number {
+  if (first > 0 || kind === 'drill') return -1
+  if (status === 'resolved') return severity === 'info' ? -1 : 0
+  if (status === 'firing' && kind !== 'test') {
+    if (severity === 'emergency' && settings.untilAcknowledged !== 'never') return 2
+    if (severity === 'critical' && settings.untilAcknowledged === 'critical') return 2
+  }
+  return { info: -1, warning: 0, critical: 1, emergency: 1 }[severity]
+}
+
+function linkOf({ alerts }: TextPart): Readonly<Record<string, string>> {
+  for (const { pageUrl, link, runbookUrl } of alerts) {
+    const page = safeWebUrl(pageUrl) ?? safeWebUrl(link)
+    if (page !== undefined) return { url: page, url_title: 'Open' }
+    const runbook = safeWebUrl(runbookUrl)
+    if (runbook !== undefined) return { url: runbook, url_title: 'Runbook' }
+  }
+  return {}
+}

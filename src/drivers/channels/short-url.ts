@@ -1,0 +1,51 @@
+import type { Failure } from '../../core/result.ts'
+
+/** The query parameters of a short URL. */
+export type Options = {
+  /** Returns the first non-empty value of the parameter. */
+  get(name: string): string | undefined
+  all(name: string): readonly string[]
+  /** Parses a boolean parameter. Returns `usual` if it is absent, and undefined if it is neither yes nor no. */
+  isYes(name: string, usual: boolean): boolean | undefined
+}
+
+const YES = new Set(['yes', 'y', 'true', '1'])
+const NO = new Set(['no', 'n', 'false', '0'])
+
+/**
+ * Parses the query of a short URL like shoutrrr does: names are case-insensitive, and `names` maps each alias to its
+ * canonical name. `ignored` lists shoutrrr options that are accepted but have no effect, such as the title. Returns
+ * undefined for any other parameter, because it could be a privacy setting or part of a secret.
+ *
+ * See pkg/format/prop_key_resolver.go and format.go in nicholas-fedor/shoutrrr 0.9.1. The names are the `key` tags of
+ * each service's config.
+ */
+export function optionsOf(
+  url: URL,
+  names: Readonly<Record<string, string>>,
+  ignored: readonly string[],
+): Options | undefined {
+  const given = new Map<string, string[]>()
+  for (const [written, value] of url.searchParams) {
+    const key = written.toLowerCase()
+    const name = Object.hasOwn(names, key) ? names[key] : undefined
+    if (name === undefined && !ignored.includes(key)) return undefined
+    if (name !== undefined && value !== '') given.set(name, [...(given.get(name) ?? []), value])
+  }
+  const get = (name: string) => given.get(name)?.[0]
+  return {
+    get,
+    all: (name) => given.get(name) ?? [],
+    isYes: (name, usual) => parseYesNo(get(name) ?? (usual ? 'yes' : 'no')),
+  }
+}
+
+export function parseYesNo(text: string): boolean | undefined {
+  const word = text.toLowerCase()
+  return YES.has(word) || (NO.has(word) ? false : undefined)
+}
+
+/** Returns the failure for an invalid short URL. The sentence must not quote any part of the URL. */
+export function invalidShortUrl(sentence: string): Failure {
+  return { ok: false, sentence }
+}

@@ -1,0 +1,69 @@
+import { z } from 'zod'
+import { InMemorySecret } from '../../../config/secret.ts'
+import { duration, secret } from '../../../config/values.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { SettingsOf } from '../../../ports/settings.ts'
+import { optionsOf } from '../short-url.ts'
+
+const THREAD_EXPECTED = 'the timestamp of a message is expected, in quotes, such as "1503435956.000247"'
+const MENTION_EXPECTED = 'channel, here, user:ID or group:ID is expected, with the id of a member or a user group'
+
+/** The configuration of a `slack` channel. */
+export const schema = z.strictObject({
+  webhook: secret('token').describe(
+    'URL of the incoming webhook, as Slack shows it for an app. Keep the whole URL secret: anyone who has it can post.',
+  ),
+  mention: z
+    .array(
+      z.string({ error: MENTION_EXPECTED }).regex(/^(?:channel|here|(?:user|group):[A-Z0-9]{5,20})$/, MENTION_EXPECTED),
+    )
+    .max(10)
+    .default([])
+    .describe(
+      'Who is notified when something fires: `user:ID`, `group:ID`, `channel`, `here`. By default no one is mentioned, even if an alert contains a mention.',
+    ),
+  thread: z
+    .string({ error: THREAD_EXPECTED })
+    .regex(/^\d{1,12}\.\d{1,9}$/, THREAD_EXPECTED)
+    .optional()
+    .describe("The timestamp (`ts`) of a message in the webhook's channel. All messages are posted as replies to it."),
+  timeout: duration(100).default(10_000).describe('The timeout for one request.'),
+})
+
+export type SlackSettings = SettingsOf<typeof schema>
+
+/** The channel driver for Slack incoming webhooks. */
+export const slackDriver = {
+  type: 'slack',
+  schema,
+  // Slack allows one message per second, with short bursts (https://docs.slack.dev/apis/web-api/rate-limits).
+  rate: { burst: 3, refillMs: 1000 },
+  schemes: ['slack'],
+  fromUrl,
+  async create(name, settings) {
+    const { SlackNotifier } = await import('./notifier.ts')
+    return new SlackNotifier(name, settings)
+  },
+} satisfies ChannelDriver<SlackSettings>
+
+/** The name and icon are ignored because a webhook always uses those of its app. */
+const IGNORED = ['botname', 'username', 'icon', 'icon_emoji', 'icon_url', 'color', 'title']
+
+/**
+ * Parses shoutrrr's `slack://hook:T-B-X@webhook` or `slack://NAME@T/B/X`. T, B and X are the parts of the webhook URL.
+ */
+export function fromUrl(url: URL): ShortUrlResult<SlackSettings> {
+  const { username, password, hostname, pathname } = url
+  const isHook = username === 'hook' && hostname === 'webhook'
+  const parts = isHook ? password.split(/[-,/]/) : [hostname, ...pathname.split('/').slice(1)]
+  if ((!isHook && password !== '') || parts.length !== 3 || parts.some((part) => !/^[A-Za-z0-9]+$/.test(part))) {
+    const sentence = 'slack://hook:T-B-X@webhook is expected, with the three parts of the URL of an incoming webhook'
+    return { ok: false, sentence }
+  }
+  const options = optionsOf(url, { thread_ts: 'thread' }, IGNORED)
+  if (options === undefined) return { ok: false, sentence: 'only thread_ts may follow the ?' }
+  const parsed = schema.omit({ webhook: true }).safeParse({ thread: options.get('thread') })
+  if (!parsed.success) return { ok: false, sentence: `thread_ts: ${parsed.error.issues[0]?.message}` }
+  const webhook = new InMemorySecret(`https://hooks.slack.com/services/${parts.join('/')}`)
+  return { ok: true, settings: { ...parsed.data, webhook } }
+}

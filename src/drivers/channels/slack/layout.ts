@@ -1,0 +1,153 @@
+import type { Message, MessageAlert } from '../../../ports/notifier.ts'
+import { type Escape, escapeAndTruncate } from '../fit.ts'
+import { linesWithoutLinks, links } from '../links.ts'
+import { mapLazily, type Part, packIntoGroups, sizePerAlert } from '../parts.ts'
+import { alertLines, isAllInTitle, oneLine, severityLabel, titleLine } from '../wording.ts'
+
+/** A message may have 50 blocks. Each alert takes up to three, and the heading takes the rest. */
+const MAX_ALERTS = 15
+/** Slack has an undocumented limit of just over 13,000 characters for all blocks (`msg_blocks_too_long`). */
+const MAX_TOTAL_BLOCK_LENGTH = 9000
+/** Slack displays longer text poorly (https://docs.slack.dev/changelog/2018-truncating-really-long-messages). */
+const MAX_PLAIN = 4000
+/** A section may have 3000 characters. This slightly lower limit lets three alerts fit in one post. */
+const MAX_ALERT_LENGTH = 2900
+const MAX_TITLE = 400
+const MAX_DELAY_NOTE_LENGTH = 400
+
+/**
+ * The body of a post. `text` appears in notifications and is the whole message if there are no `blocks`. `mrkdwn:
+ * false` disables markup in it.
+ */
+export type Post = { readonly text: string; readonly mrkdwn: false; readonly blocks?: readonly Block[] }
+
+export type Layout = { readonly message: Message; readonly plain: boolean; readonly mention: readonly string[] }
+
+/**
+ * Splits the alerts from index `from` onward into posts. The more alerts there are, the more each is truncated, but
+ * none is omitted. Resuming at a later post yields the same grouping.
+ */
+export function partsFrom(from: number, layout: Layout): Iterable<Part<Post>> {
+  return layout.plain ? plainParts(from, layout) : richParts(from, layout)
+}
+
+function* richParts(from: number, layout: Layout): Generator<Part<Post>> {
+  const { message } = layout
+  const max = sizePerAlert(message.alerts.length, { total: 40_000, min: 400, max: MAX_ALERT_LENGTH })
+  const bodies = mapLazily(message.alerts.slice(from), (alert) => blocksOf(alert, message, max))
+  const text = escapeAndTruncate(titleLine(message), MAX_TITLE, escapeText)
+  let isFirst = from === 0
+  for (const group of packIntoGroups(bodies, { count: MAX_ALERTS, size: MAX_TOTAL_BLOCK_LENGTH, sizeOf })) {
+    const body = group.flatMap((blocks, nth) => (nth === 0 ? blocks : [DIVIDER, ...blocks]))
+    yield { alerts: group.length, body: { text, mrkdwn: false, blocks: [...headOf(layout, isFirst), ...body] } }
+    isFirst = false
+  }
+}
+
+function headOf({ message, mention }: Layout, isFirst: boolean): Block[] {
+  const title = titleLine(message)
+  if (!isFirst) return [header(title, ' (continued)')]
+  const pinged = mentions(message, mention)
+  return [
+    header(title),
+    ...(pinged === '' ? [] : [markup(pinged)]),
+    ...(message.late === undefined || oneLine(message.late) === ''
+      ? []
+      : [section(oneLine(message.late), MAX_DELAY_NOTE_LENGTH)]),
+  ]
+}
+
+/**
+ * Renders one alert in at most `max` characters. Links are rendered as text if they would take too much of the room.
+ */
+function blocksOf(alert: MessageAlert, message: Message, max: number): Block[] {
+  const head = isAllInTitle(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
+  const found = links(alert)
+  const row = found.length === 0 ? [] : [linkRow(found)]
+  if (sizeOf(row) > max / 3) return [section([...head, ...alertLines(alert, message)].join('\n'), max)]
+  return [section([...head, ...linesWithoutLinks(alert, message)].join('\n'), max - sizeOf(row)), ...row]
+}
+
+function* plainParts(from: number, { message, mention }: Layout): Generator<Part<Post>> {
+  const title = escapeAndTruncate(titleLine(message), MAX_TITLE, escapeText)
+  const late = escapeAndTruncate(oneLine(message.late ?? ''), MAX_DELAY_NOTE_LENGTH, escapeText)
+  const first = [mentions(message, mention), title, late].filter((line) => line !== '').join('\n')
+  const next = `${title} (continued)`
+  const room = MAX_PLAIN - Math.max(first.length, next.length)
+  const max = sizePerAlert(message.alerts.length, { total: 20_000, min: 400, max: room - 2 })
+  const texts = mapLazily(message.alerts.slice(from), (alert) => {
+    const head = isAllInTitle(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]
+    return escapeAndTruncate([...head, ...alertLines(alert, message)].join('\n'), max, escapeText)
+  })
+  let head = from === 0 ? first : next
+  for (const group of packIntoGroups(texts, { count: MAX_PLAIN, size: room, sizeOf: (text) => text.length + 2 })) {
+    yield { alerts: group.length, body: { text: [head, ...group].join('\n\n'), mrkdwn: false } }
+    head = next
+  }
+}
+
+function mentions({ kind, status }: Message, mention: readonly string[]): string {
+  const rings = kind === 'test' || (kind === 'alerts' && status === 'firing')
+  return rings ? [...new Set(mention)].map(pingOf).join(' ') : ''
+}
+
+function pingOf(mention: string): string {
+  const [kind, id] = mention.split(':')
+  if (id === undefined) return `<!${kind}>`
+  return kind === 'user' ? `<@${id}>` : `<!subteam^${id}>`
+}
+
+/** A text object without markup, in which `*`, `_` and `:fire:` are shown literally. */
+type PlainText = { readonly type: 'plain_text'; readonly text: string; readonly emoji: false }
+/** A text object with markup. `verbatim` stops Slack from creating links and mentions automatically. */
+type Markup = { readonly type: 'mrkdwn'; readonly text: string; readonly verbatim: true }
+
+/** The block types that this channel uses (https://docs.slack.dev/reference/block-kit/blocks). */
+type Block =
+  | { readonly type: 'header'; readonly text: PlainText }
+  | { readonly type: 'section'; readonly text: PlainText | Markup }
+  | { readonly type: 'context'; readonly elements: readonly Markup[] }
+  | { readonly type: 'divider' }
+
+const MAX_HEADER = 150
+const DIVIDER: Block = { type: 'divider' }
+
+export function header(text: string, ending = ''): Block {
+  const beginning = escapeAndTruncate(text, MAX_HEADER - ending.length, escapeText)
+  return { type: 'header', text: { type: 'plain_text', text: `${beginning}${ending}`, emoji: false } }
+}
+
+/** Builds a section from untrusted text. `max` must not exceed 3000 characters. */
+export function section(text: string, max: number): Block {
+  return { type: 'section', text: { type: 'plain_text', text: escapeAndTruncate(text, max, escapeText), emoji: false } }
+}
+
+/** Builds a section from trusted markup that the watchdog generated. */
+export function markup(text: string): Block {
+  return { type: 'section', text: { type: 'mrkdwn', text, verbatim: true } }
+}
+
+function linkRow(links: readonly { readonly word: string; readonly address: string }[]): Block {
+  const elements = links.map(({ word, address }) => {
+    // `&` is the only special character that an encoded URL can contain.
+    return { type: 'mrkdwn', text: `<${address.replaceAll('&', '&amp;')}|${word}>`, verbatim: true } as const
+  })
+  return { type: 'context', elements }
+}
+
+/** Returns the number of text characters in the blocks. */
+function sizeOf(blocks: readonly Block[]): number {
+  return blocks.reduce((sum, block) => {
+    if (block.type === 'divider') return sum
+    const texts = block.type === 'context' ? block.elements : [block.text]
+    return texts.reduce((size, { text }) => size + text.length, sum)
+  }, 0)
+}
+
+const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' }
+
+/**
+ * Escapes untrusted text. Slack recognises mentions, links and other control sequences only between `<` and `>`
+ * (https://docs.slack.dev/messaging/formatting-message-text#escaping).
+ */
+const escapeText: Escape = (character) => ENTITIES[character] ?? character

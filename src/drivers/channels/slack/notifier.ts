@@ -1,0 +1,60 @@
+import { httpCall } from '../../../io/http-client/call.ts'
+import type { Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, refused, withSecrets } from '../outcome.ts'
+import { failureWithProgress, isAllSent, type PostResult, readProgress, sendParts } from '../parts.ts'
+import type { SlackSettings } from './driver.ts'
+import { type Post, partsFrom } from './layout.ts'
+
+/** Sends messages through a Slack incoming webhook, which cannot read back or edit them. */
+export class SlackNotifier implements Notifier {
+  readonly name: string
+  readonly type = 'slack'
+  readonly edits = false
+  readonly #settings: SlackSettings
+
+  constructor(name: string, settings: SlackSettings) {
+    this.name = name
+    this.#settings = settings
+  }
+
+  send({ message, plain, progress }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+    return withSecrets(async () => {
+      const { mention, timeout, webhook } = this.#settings
+      const url = URL.parse(webhook.reveal().trim())
+      if (url === null || !/^https?:$/.test(url.protocol)) {
+        return refused('rejected', 'later', 'the webhook is not of the form https://hooks.slack.com/services/T/B/X')
+      }
+      const before = readProgress(progress)
+      const isSent = isAllSent(before, message.alerts.length)
+      const parts = isSent ? [] : partsFrom(before.alerts, { message, plain, mention })
+      const way = { withinMs: timeout, signal, now: () => performance.now() }
+      const end = await sendParts(parts, before, (post) => this.#post(url, post, signal), way)
+      return end.stopped === undefined
+        ? { ok: true }
+        : failureWithProgress(finalIfPlain(end.stopped, plain), end.progress)
+    })
+  }
+
+  async close(): Promise<void> {}
+
+  /** Sends one post. Slack returns no ID for it, so the literal `ok` is used as the ID. */
+  async #post(url: URL, post: Post, signal: AbortSignal): Promise<PostResult> {
+    const { thread, timeout } = this.#settings
+    const answer = await httpCall({
+      url: url.href,
+      headers: { 'content-type': 'application/json; charset=utf-8' },
+      body: JSON.stringify({ ...post, thread_ts: thread }),
+      timeoutMs: timeout,
+      signal,
+    })
+    if (!answer.ok) return noResponse(answer)
+    const words = redactedExcerpt(answer.text, [
+      url.pathname,
+      ...url.pathname.split('/').filter((part) => part.length > 7),
+    ])
+    if (answer.status !== 200) return failureFromStatus(answer, words)
+    if (answer.text.trim() === 'ok') return { ok: true, id: 'ok' }
+    const sentence = 'the response (HTTP 200) is not from Slack: check the webhook URL'
+    return refused('malformed-answer', 'later', sentence, { mayHaveArrived: true })
+  }
+}

@@ -1,0 +1,67 @@
+import { z } from 'zod'
+import { InMemorySecret } from '../../../config/secret.ts'
+import { duration, secret } from '../../../config/values.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { SettingsOf } from '../../../ports/settings.ts'
+import { optionsOf } from '../short-url.ts'
+
+const CHAT_EXPECTED =
+  'the id of a chat such as -1001234567890 or the name of a channel such as @my_alerts is expected, followed by :THREAD for a topic'
+const CHAT = /^(?:-?\d{1,16}|@[A-Za-z]\w{3,31})(?::\d{1,10})?$/
+
+const chat = () => z.union([z.int().transform(String), z.string().regex(CHAT, CHAT_EXPECTED)], { error: CHAT_EXPECTED })
+
+/** The configuration of a `telegram` channel. */
+export const schema = z.strictObject({
+  token: secret('token').describe('Token of the bot, as BotFather gave it.'),
+  chats: z
+    .union([chat().transform((one) => [one]), z.array(chat()).min(1).max(20)], { error: CHAT_EXPECTED })
+    .describe(
+      'The chat to send to, or a list of them: the id of a person, group or channel, or `@name` of a public channel. `ID:THREAD` is a topic of a group.',
+    ),
+  threadId: z.int().min(1).optional().describe('The topic to send to in chats that do not specify one.'),
+  silent: z.boolean().default(false).describe('Send messages without a notification sound.'),
+  apiUrl: z
+    .url({ protocol: /^https?$/, error: 'an http or https URL is expected' })
+    .refine((address) => !/[?#]|^\w+:\/\/[^/]*@/.test(address), 'an address without user, ? and # is expected')
+    .default('https://api.telegram.org')
+    .describe('The URL of the Bot API, if you host your own server.'),
+  timeout: duration(100).default(10_000).describe('The timeout for one request.'),
+})
+
+export type TelegramSettings = SettingsOf<typeof schema>
+
+/** The channel driver for Telegram bots. */
+export const telegramDriver = {
+  type: 'telegram',
+  schema,
+  // Telegram allows one message per second in a chat and 20 per minute in a group
+  // (https://core.telegram.org/bots/faq#my-bot-is-hitting-limits-how-do-i-avoid-this).
+  rate: { burst: 5, refillMs: 3000 },
+  schemes: ['telegram'],
+  fromUrl,
+  async create(name, settings) {
+    const { TelegramNotifier } = await import('./notifier.ts')
+    return new TelegramNotifier(name, settings)
+  },
+} satisfies ChannelDriver<TelegramSettings>
+
+const NAMES = { chats: 'chats', channels: 'chats', notification: 'notification' }
+const IGNORED = ['preview', 'parsemode', 'title']
+
+/** Parses shoutrrr's `telegram://TOKEN@telegram?chats=ID,ID:THREAD,@name`. `notification=no` turns off the sound. */
+export function fromUrl(url: URL): ShortUrlResult<TelegramSettings> {
+  const { username, password, hostname } = url
+  if (hostname !== 'telegram' || !/^\d+$/.test(username) || !/^[\w-]+$/.test(password)) {
+    return { ok: false, sentence: 'telegram://TOKEN@telegram?chats=ID is expected, with the token of the bot' }
+  }
+  const options = optionsOf(url, NAMES, IGNORED)
+  const chats = (options?.get('chats') ?? '').split(',').filter((chat) => chat !== '')
+  if (options === undefined || url.search === '') {
+    return { ok: false, sentence: 'only chats and notification may follow the ?' }
+  }
+  const silent = options.isYes('notification', true) === false
+  const parsed = schema.omit({ token: true }).safeParse({ chats, silent })
+  if (!parsed.success) return { ok: false, sentence: `chats: ${parsed.error.issues[0]?.message}` }
+  return { ok: true, settings: { ...parsed.data, token: new InMemorySecret(`${username}:${password}`) } }
+}

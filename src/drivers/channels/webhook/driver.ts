@@ -1,0 +1,183 @@
+import { z } from 'zod'
+import { InMemorySecret, type Revealable } from '../../../config/secret.ts'
+import { duration, secret } from '../../../config/values.ts'
+import { pinning } from '../../../io/tls/pinning.ts'
+import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { SettingsOf } from '../../../ports/settings.ts'
+import { invalidShortUrl, parseYesNo } from '../short-url.ts'
+
+const HEADER_NAME = /^[A-Za-z0-9!#$%&'*+.^_`|~-]{1,100}$/
+const HEADER_VALUE = /^[\t\x20-\x7e]*$/
+/** Matches the headers that the watchdog or the HTTP client sets. */
+const RESERVED =
+  /^(?:content-type|content-length|host|connection|transfer-encoding|expect|upgrade|te|trailer|user-agent|x-watchdog-.*)$/i
+
+export const schema = z
+  .strictObject({
+    url: z
+      .union([
+        z.string().refine(isWebAddress, 'an address that begins with http:// or https:// is expected'),
+        secret('token'),
+      ])
+      .describe('The URL to which each message is posted as JSON. Give it as a secret if it contains one.'),
+    token: secret('token').optional().describe('Sent as `Authorization: Bearer TOKEN`.'),
+    headers: z
+      .record(
+        z
+          .string()
+          .regex(HEADER_NAME, 'the name of a header is expected')
+          .refine((name) => !RESERVED.test(name), 'this header is set by the program itself'),
+        z.union([
+          z.string().regex(HEADER_VALUE, 'a header value must be one line of printable ASCII'),
+          secret('header'),
+        ]),
+      )
+      .prefault({})
+      .describe('Additional HTTP headers to send.'),
+    signingSecret: secret()
+      .optional()
+      .describe(
+        'The secret for signing each message with `X-Watchdog-Signature: t=SECONDS,v1=HEX`, the HMAC-SHA256 of the seconds, a dot and the body.',
+      ),
+    tls: pinning().optional(),
+    timeout: duration(100, 60_000).prefault('10s').describe('The timeout for one request.'),
+  })
+  .refine(({ token, headers }) => token === undefined || !Object.keys(headers).some(isAuthorization), {
+    error: 'set either token or an Authorization header, not both',
+    path: ['token'],
+  })
+
+const isAuthorization = (name: string) => name.toLowerCase() === 'authorization'
+
+function isWebAddress(text: string): boolean {
+  return /^https?:\/\//i.test(text) && URL.canParse(text)
+}
+
+const METHODS = ['POST', 'PUT', 'PATCH', 'GET'] as const
+export type Method = (typeof METHODS)[number]
+
+/** The body format that a short URL specifies. */
+export type BodyForm = {
+  /** Whether to send only these fields, as shoutrrr does with `template=json`. */
+  readonly only: boolean
+  readonly titleKey?: string | undefined
+  readonly messageKey?: string | undefined
+  /** Additional body fields. Each value is treated as a secret. */
+  readonly extra: Readonly<Record<string, Revealable>>
+}
+
+export type WebhookSettings = SettingsOf<typeof schema> & {
+  /** Only a short URL can set the method and the body format. */
+  readonly method?: Method
+  readonly form?: BodyForm
+}
+
+/** The channel driver that posts JSON over HTTP. `payloadText` describes the body, and `signatureOf` the signature. */
+export const webhookDriver = {
+  type: 'webhook',
+  schema,
+  rate: { burst: 50, refillMs: 200 },
+  schemes: ['generic', 'generic+https', 'generic+http'],
+  fromUrl,
+  async create(name, settings) {
+    const { WebhookNotifier } = await import('./notifier.ts')
+    return new WebhookNotifier(name, settings)
+  },
+} satisfies ChannelDriver<WebhookSettings>
+
+/**
+ * These parameters configure the channel. To keep one in the target URL, prefix it with two underscores (`__title`).
+ */
+const OPTIONS = ['contenttype', 'disabletls', 'template', 'title', 'titlekey', 'messagekey', 'method']
+/** Matches the headers that a short URL may not set, because they belong to HTTP or to the watchdog. */
+const FORBIDDEN_URL_HEADERS =
+  /^(?:content-length|host|connection|transfer-encoding|expect|upgrade|te|trailer|x-watchdog-.*)$/i
+
+/**
+ * The parameters of a short URL, grouped by purpose. `kept` holds those of the target URL in their original encoding.
+ */
+type Query = {
+  readonly kept: readonly string[]
+  readonly headers: ReadonlyMap<string, string>
+  readonly extra: ReadonlyMap<string, string>
+  readonly options: ReadonlyMap<string, string>
+}
+
+/**
+ * Parses `generic://HOST/PATH?QUERY`, which uses https unless it has `generic+http://` or `?disabletls=yes`. As in
+ * shoutrrr, `@NAME=VALUE` sets a header and `$NAME=VALUE` sets a body field. Both are removed from the target URL,
+ * which may be logged by other servers. Other parameters are kept. See pkg/services/specialized/generic in
+ * nicholas-fedor/shoutrrr 0.9.1.
+ */
+export function fromUrl(url: URL): ShortUrlResult<WebhookSettings> {
+  const { protocol, host } = url
+  if (host === '') return invalidShortUrl('the host is missing; expected generic://HOST/PATH')
+  const { kept, headers, extra, options } = classifyQuery(url.search)
+  const disableTls = parseYesNo(options.get('disabletls') ?? 'no') === true
+  const scheme = protocol === 'generic+http:' || (protocol === 'generic:' && disableTls) ? 'http' : 'https'
+  const user = url.username === '' && url.password === '' ? '' : `${url.username}:${url.password}@`
+  const address = `${scheme}://${user}${host}${url.pathname}${kept.length === 0 ? '' : `?${kept.join('&')}`}`
+  if (!URL.canParse(address)) return invalidShortUrl('it is not a valid address; expected generic://HOST/PATH')
+  const method = METHODS.find((one) => one === (options.get('method') || 'POST').toUpperCase())
+  if (method === undefined) return invalidShortUrl(`method must be one of ${METHODS.join(', ')}`)
+  if (!/^(?:json)?$/i.test(options.get('template') ?? '')) return invalidShortUrl('the only supported template is json')
+  const type = options.get('contenttype') || undefined
+  const all = [...(type === undefined ? [] : [['content-type', type] as const]), ...headers]
+  // The error quotes neither the name nor the value, because a missing `&` could put a secret in either.
+  if (
+    all.some(
+      ([name, value]) => !HEADER_NAME.test(name) || FORBIDDEN_URL_HEADERS.test(name) || !HEADER_VALUE.test(value),
+    )
+  ) {
+    return invalidShortUrl('a header (@NAME=VALUE) cannot be sent: it is reserved or contains invalid characters')
+  }
+  const form = formOf(options, extra)
+  return {
+    ok: true,
+    settings: {
+      url: new InMemorySecret(address),
+      headers: Object.fromEntries(all.map(([name, value]) => [name, new InMemorySecret(value)])),
+      ...(method === 'POST' ? {} : { method }),
+      form,
+      timeout: 10_000,
+    },
+  }
+}
+
+function classifyQuery(search: string): Query {
+  const kept: string[] = []
+  const headers = new Map<string, string>()
+  const extra = new Map<string, string>()
+  const options = new Map<string, string>()
+  /** If a name is repeated, its first value wins. */
+  const put = (where: Map<string, string>, name: string, value: string) => {
+    if (!where.has(name)) where.set(name, value)
+  }
+  for (const part of search.slice(1).split('&')) {
+    const [name = '', value = ''] = [...new URLSearchParams(part)][0] ?? []
+    if (/^@./.test(name)) put(headers, headerName(name.slice(1)), value)
+    else if (/^\$./.test(name)) put(extra, name.slice(1), value)
+    else if (OPTIONS.includes(name.toLowerCase())) put(options, name.toLowerCase(), value)
+    else if (name.startsWith('__') && OPTIONS.includes(name.slice(2).toLowerCase())) kept.push(part.replace('__', ''))
+    else if (part !== '') kept.push(part)
+  }
+  return { kept, headers, extra, options }
+}
+
+/** Converts a name such as `acceptLanguage` to `accept-language`. A name that contains a dash is only lowercased. */
+function headerName(name: string): string {
+  const dashed = name.includes('-') ? name : name.replace(/(?<=[a-z0-9])(?=[A-Z])/g, '-')
+  return dashed.toLowerCase()
+}
+
+function formOf(options: Query['options'], extra: Query['extra']): BodyForm | undefined {
+  const only = (options.get('template') ?? '') !== ''
+  const [titleKey, messageKey] = [options.get('titlekey') || undefined, options.get('messagekey') || undefined]
+  if (!only && titleKey === undefined && messageKey === undefined && extra.size === 0) return undefined
+  return {
+    only,
+    titleKey: titleKey ?? (only ? 'title' : undefined),
+    messageKey: messageKey ?? (only ? 'message' : undefined),
+    extra: Object.fromEntries([...extra].map(([name, value]) => [name, new InMemorySecret(value)])),
+  }
+}

@@ -1,0 +1,129 @@
+import { createHmac } from 'node:crypto'
+import type { Revealable } from '../../../config/secret.ts'
+import { type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
+import type { Message, Notifier, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import { tryDecode } from '../addresses.ts'
+import { failureFromStatus, finalIfPlain, noResponse, redactedExcerpt, withSecrets } from '../outcome.ts'
+import { payloadText } from '../payload.ts'
+import { plainText, titleLine, truncate } from '../wording.ts'
+import type { BodyForm, WebhookSettings } from './driver.ts'
+
+/** Shorter URL segments are ordinary words such as `hooks`, and are not redacted. */
+const MIN_SECRET_LENGTH = 6
+
+/**
+ * Posts each message as JSON. Any 2xx status is a success, and redirects are never followed. `X-Watchdog-Delivery`
+ * holds the message's key, which is the same for every attempt so that the receiver can deduplicate.
+ */
+export class WebhookNotifier implements Notifier {
+  readonly name: string
+  readonly type = 'webhook'
+  readonly edits = false
+  readonly #settings: WebhookSettings
+
+  constructor(name: string, settings: WebhookSettings) {
+    this.name = name
+    this.#settings = settings
+  }
+
+  send({ message, plain }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+    return withSecrets(async () => {
+      const { timeout, tls, method, form } = this.#settings
+      const secrets: string[] = []
+      const revealed = (value: string | Revealable) => {
+        if (typeof value === 'string') return value
+        const secret = value.reveal()
+        // A response may echo only the token from a value such as `Bearer T0KEN`.
+        secrets.push(secret, ...secret.split(' ').filter((part) => part.length >= MIN_SECRET_LENGTH))
+        return secret
+      }
+      const url = revealed(this.#settings.url)
+      secrets.push(...secretUrlParts(url))
+      const body = form === undefined ? payloadText(message, plain) : customBody(form, message, plain, revealed)
+      const headers = { ...this.#headers(revealed, body), 'x-watchdog-delivery': message.key }
+      const answer = await httpCall({
+        url,
+        method,
+        headers,
+        body,
+        timeoutMs: timeout,
+        signal,
+        tls,
+      })
+      if (!answer.ok) return noResponse(answer)
+      if (answer.status >= 200 && answer.status < 300) return { ok: true }
+      return finalIfPlain(failureFromStatus(answer, errorTextOf(answer, secrets)), plain)
+    })
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve()
+  }
+
+  #headers(revealed: (value: string | Revealable) => string, body: string): Record<string, string> {
+    const { token, headers, signingSecret } = this.#settings
+    const own = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), revealed(value)])
+    return {
+      'content-type': 'application/json',
+      'user-agent': 'proxmox-watchdog',
+      ...Object.fromEntries(own),
+      ...(token === undefined ? {} : { authorization: `Bearer ${revealed(token)}` }),
+      ...(signingSecret === undefined
+        ? {}
+        : { 'x-watchdog-signature': signatureOf(body, revealed(signingSecret), Date.now()) }),
+    }
+  }
+}
+
+/**
+ * Returns the parts of a URL that may be secret and could be echoed in an error page, as in `Cannot POST /hooks/T0KEN`.
+ */
+function secretUrlParts(address: string): string[] {
+  if (!URL.canParse(address)) return []
+  const { username, password, pathname, search } = new URL(address)
+  const values = [...new URLSearchParams(search).values()]
+  const raw = [username, password, search.slice(1), ...search.slice(1).split(/[&=]/), ...pathname.split('/'), ...values]
+  return raw
+    .flatMap((part) => [part, tryDecode(part) ?? part])
+    .filter((part, index) => (index < 4 ? part !== '' : part.length >= MIN_SECRET_LENGTH))
+}
+
+/** Returns an excerpt of the response body, or an empty string for an HTML page, which would be unreadable. */
+function errorTextOf({ text, headers }: HttpResponse, secrets: readonly string[]): string {
+  const type = String(headers['content-type'] ?? '')
+  return /html/i.test(type) || text.trimStart().startsWith('<') ? '' : redactedExcerpt(text, secrets)
+}
+
+const SHORT_TEXT = 2000
+
+/**
+ * Builds the body that a short URL specifies: the standard payload with extra fields, or only the fields that shoutrrr
+ * would send. The message text repeats the title, because such a receiver may display nothing else.
+ */
+function customBody(
+  { only, titleKey, messageKey, extra }: BodyForm,
+  message: Message,
+  plain: boolean,
+  revealed: (value: Revealable) => string,
+): string {
+  const title = titleLine(message)
+  const text = `${title}\n${plainText(message)}`.toWellFormed()
+  const fields = [
+    ...(titleKey === undefined ? [] : [[titleKey, title]]),
+    ...(messageKey === undefined ? [] : [[messageKey, plain ? truncate(text, SHORT_TEXT) : text]]),
+    ...Object.entries(extra).map(([name, value]) => [name, revealed(value)]),
+  ]
+  const payload = only ? {} : (JSON.parse(payloadText(message, plain)) as object)
+  return JSON.stringify(Object.fromEntries([...Object.entries(payload), ...fields]))
+}
+
+/**
+ * Returns the value of `X-Watchdog-Signature`, `t=SECONDS,v1=HEX`, in which HEX is the HMAC-SHA256 of `SECONDS.BODY`. A
+ * receiver should compute it over the raw body, compare it in constant time and reject signatures older than a few
+ * minutes to prevent replays. Each attempt is signed again.
+ */
+export function signatureOf(body: string, secret: string, nowMs: number): string {
+  const seconds = Math.floor(nowMs / 1000)
+  const hex = createHmac('sha256', secret).update(`${seconds}.${body}`).digest('hex')
+  return `t=${seconds},v1=${hex}`
+}

@@ -1,0 +1,93 @@
+import { SecretMissing } from '../../config/secret.ts'
+import { duration } from '../../config/values.ts'
+import type { HttpCall, HttpFailure, HttpResponse } from '../../io/http-client/call.ts'
+import { pinning } from '../../io/tls/pinning.ts'
+import type { HeartbeatOutcome } from '../../ports/heartbeat.ts'
+
+/** Returns the HTTP settings that all heartbeat types share. */
+export const httpSettings = () => ({
+  timeout: duration(100, 60_000).prefault('10s').describe('The timeout for one request.'),
+  tls: pinning().optional(),
+})
+
+/** Parses an http or https URL from a secret, or returns undefined. The URL is secret and must never be printed. */
+export function addressOf(secret: string): URL | undefined {
+  const url = URL.parse(secret.trim())
+  return url !== null && (url.protocol === 'https:' || url.protocol === 'http:') ? url : undefined
+}
+
+export const INVALID_URL_MESSAGE = 'the secret is not a URL that begins with https:// or http://'
+
+/** Returns a copy of the URL with escaped segments appended to its path. The query is kept. */
+export function appendPath(url: URL, ...parts: readonly string[]): URL {
+  const longer = new URL(url)
+  const path = longer.pathname.replace(/\/+$/, '')
+  longer.pathname = [path, ...parts.map(encodeURIComponent)].join('/')
+  return longer
+}
+
+export type HttpCaller = (call: HttpCall) => Promise<HttpResponse | HttpFailure>
+
+/** Imports the HTTP client on demand, so that TLS is loaded only if a heartbeat is configured. */
+export async function loadHttpCall(): Promise<HttpCaller> {
+  const { httpCall } = await import('../../io/http-client/call.ts')
+  return httpCall
+}
+
+/** The stable codes for a failed heartbeat. They are also used as metric labels. */
+export const HEARTBEAT_FAILURES = [
+  'unreachable',
+  'timeout',
+  'tls',
+  'malformed-answer',
+  'aborted',
+  'secret-missing',
+  'bad-address',
+  'not-found',
+  'ambiguous',
+  'credentials-refused',
+  'rate-limited',
+  'rejected',
+  'server-error',
+] as const
+export type HeartbeatFailureCode = (typeof HEARTBEAT_FAILURES)[number]
+
+type FailedBeat = Extract<HeartbeatOutcome, { ok: false }>
+
+export const BEAT_ACCEPTED: HeartbeatOutcome = { ok: true }
+
+export function failedBeat(code: HeartbeatFailureCode, sentence: string, retryAfterMs?: number): FailedBeat {
+  return { ok: false, code, sentence, retryAfterMs }
+}
+
+/** Returns the outcome of a request that got no response. */
+export function noResponse({ code, sentence }: HttpFailure): FailedBeat {
+  return failedBeat(code, sentence)
+}
+
+/**
+ * Maps an HTTP status to an outcome, for statuses that the service does not document specifically. The response body is
+ * omitted because it may echo the secret URL. A redirect is not followed, so it counts as a wrong URL.
+ */
+export function outcomeOf({ status, retryAfterMs }: HttpResponse): HeartbeatOutcome {
+  if (status >= 200 && status < 300) return BEAT_ACCEPTED
+  const said = `the server returned HTTP ${status}`
+  if (status >= 300 && status < 400) {
+    return failedBeat('rejected', `${said}, a redirect, which is not followed: give the final address`)
+  }
+  if (status === 401 || status === 403) return failedBeat('credentials-refused', `${said}: access was denied`)
+  if (status === 404 || status === 410) return failedBeat('not-found', `${said}: the address was not found`)
+  if (status === 429) return failedBeat('rate-limited', `${said}: too many requests`, retryAfterMs)
+  if (status >= 500) return failedBeat('server-error', said, retryAfterMs)
+  return failedBeat('rejected', said)
+}
+
+/** Runs `call` and turns an unreadable secret into a failed outcome whose message does not reveal the secret. */
+export async function withSecrets(call: () => Promise<HeartbeatOutcome>): Promise<HeartbeatOutcome> {
+  try {
+    return await call()
+  } catch (error) {
+    if (error instanceof SecretMissing) return failedBeat('secret-missing', error.message)
+    throw error
+  }
+}

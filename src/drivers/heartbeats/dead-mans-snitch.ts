@@ -1,0 +1,78 @@
+import { z } from 'zod'
+import { secret } from '../../config/values.ts'
+import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+import {
+  addressOf,
+  appendPath,
+  failedBeat,
+  type HttpCaller,
+  httpSettings,
+  loadHttpCall,
+  noResponse,
+  outcomeOf,
+  withSecrets,
+} from './call.ts'
+import { reportLine, truncateUtf8 } from './report-text.ts'
+
+/** The configuration of a `dead-mans-snitch` heartbeat. */
+export const schema = z.strictObject({
+  token: secret('token').describe(
+    'The token of the snitch: the part after the last slash of its check-in URL. Anyone who has it can report the watchdog as healthy.',
+  ),
+  base: z
+    .url({ protocol: /^https?$/, error: 'the address of a server is expected, such as https://nosnch.in' })
+    .prefault('https://nosnch.in')
+    .describe('The base URL for check-ins.'),
+  ...httpSettings(),
+})
+
+type DeadMansSnitchSettings = SettingsOf<typeof schema>
+
+export const deadMansSnitchDriver = {
+  type: 'dead-mans-snitch',
+  schema,
+  create: async (name, settings) => new DeadMansSnitch(name, settings, await loadHttpCall()),
+} satisfies HeartbeatDriver<DeadMansSnitchSettings>
+
+/** Dead Man's Snitch truncates longer messages. */
+const MAX_MESSAGE_BYTES = 256
+
+/**
+ * Checks in with Dead Man's Snitch by `GET <base>/<token>?m=<message>&s=<exit status>`. An exit status of 0 means
+ * success. The service reports any other status immediately, on plans that include error notices.
+ */
+class DeadMansSnitch implements HeartbeatSender {
+  readonly name: string
+  readonly type = 'dead-mans-snitch'
+  readonly #settings: DeadMansSnitchSettings
+  readonly #call: HttpCaller
+
+  constructor(name: string, settings: DeadMansSnitchSettings, call: HttpCaller) {
+    this.name = name
+    this.#settings = settings
+    this.#call = call
+  }
+
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
+    return withSecrets(async () => {
+      const { base, token, timeout, tls } = this.#settings
+      const server = addressOf(base)
+      if (server === undefined) return failedBeat('bad-address', 'its address does not begin with https:// or http://')
+      const url = appendPath(server, token.reveal())
+      url.searchParams.set('m', truncateUtf8(reportLine(report), MAX_MESSAGE_BYTES))
+      url.searchParams.set('s', report.well ? '0' : '1')
+      const answer = await this.#call({
+        url: url.href,
+        timeoutMs: timeout,
+        signal,
+        tls,
+      })
+      if (!answer.ok) return noResponse(answer)
+      if (answer.status === 404) {
+        return failedBeat('not-found', "Dead Man's Snitch has no snitch with this token (404): copy it again")
+      }
+      return outcomeOf(answer)
+    })
+  }
+}

@@ -1,0 +1,225 @@
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { InMemorySecret } from '../../config/secret.ts'
+import { ChannelServer } from '../../lab/servers/channels/channel-server.ts'
+import {
+  HealthchecksEmulator,
+  type HealthchecksOptions,
+  type LabCheck,
+} from '../../lab/servers/heartbeats/healthchecks.ts'
+import type { HeartbeatReport } from '../../ports/heartbeat.ts'
+import { healthchecksDriver, schema } from './healthchecks.ts'
+
+const UUID = '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278'
+const RUN = '11111111-2222-4333-8444-555555555555'
+const KEY = 'fqOOd6-F4MMNuCEnzTU01w'
+const never = new AbortController().signal
+const HEALTHY: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
+const unhealthy = (...reasons: string[]): HeartbeatReport => ({ ...HEALTHY, well: false, reasons })
+
+let server: ChannelServer
+let manners: HealthchecksEmulator
+let check: LabCheck
+let nowMs: number
+
+async function open(options: Partial<HealthchecksOptions> = {}): Promise<void> {
+  nowMs = 1e12
+  manners = new HealthchecksEmulator({
+    pingKey: KEY,
+    bodyLimit: 10_000,
+    saysOkAnyway: false,
+    nowMs: () => nowMs,
+    ...options,
+  })
+  check = manners.add(UUID, 'watchdog')
+  server = await ChannelServer.open(manners)
+}
+beforeEach(() => open())
+afterEach(() => server.stop())
+
+async function reopen(options: Partial<HealthchecksOptions>): Promise<void> {
+  await server.stop()
+  await open(options)
+}
+
+const byUuid = (uuid = UUID) =>
+  healthchecksDriver.create('outside', {
+    ...schema.parse({ url: { env: 'UNUSED' }, timeout: '5s' }),
+    url: new InMemorySecret(`${server.url}/ping/${uuid}`),
+  })
+const bySlug = (slug: string, more: Record<string, unknown> = {}, key = KEY) =>
+  healthchecksDriver.create('outside', {
+    ...schema.parse({ pingKey: { env: 'UNUSED' }, slug, base: `${server.url}/ping/`, ...more }),
+    pingKey: new InMemorySecret(key),
+  })
+
+describe('a check', () => {
+  test('Healthchecks receives a success ping when healthy and the reasons when unhealthy', async () => {
+    const outside = await byUuid()
+    expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
+    expect(check).toMatchObject({
+      status: 'up',
+      pings: [{ action: 'success', body: 'pve-watch: healthy' }],
+    })
+    expect(await outside.beat(unhealthy('The outbox\nis stuck.', 'No drill arrived.'), never)).toEqual({ ok: true })
+    expect(check).toMatchObject({ status: 'down' })
+    expect(check.pings.at(-1)).toMatchObject({
+      action: 'fail',
+      body: 'pve-watch: not healthy\n- The outbox is stuck.\n- No drill arrived.',
+    })
+  })
+
+  test('a ping finishes a Healthchecks run that any process started', async () => {
+    const outside = await byUuid()
+    expect(await outside.start?.(HEALTHY, never)).toEqual({ ok: true })
+    expect(check).toMatchObject({ status: 'new', startedRun: '' })
+    await outside.beat(HEALTHY, never)
+    expect(check.startedRun).toBeUndefined()
+    // An older version started this run and was then killed.
+    check.startedRun = RUN
+    await outside.beat(HEALTHY, never)
+    expect(check.startedRun).toBeUndefined()
+  })
+
+  test('a check is pinged by its slug and created on the first ping if configured', async () => {
+    expect(await (await bySlug('watchdog')).beat(HEALTHY, never)).toEqual({ ok: true })
+    expect(check.status).toBe('up')
+    expect(await (await bySlug('new-one', { create: true })).beat(HEALTHY, never)).toEqual({ ok: true })
+    expect(await (await bySlug('new-one', { create: true })).beat(unhealthy('x'), never)).toEqual({ ok: true })
+    expect(manners.checks.map(({ slug, status }) => [slug, status])).toEqual([
+      ['watchdog', 'up'],
+      ['new-one', 'down'],
+    ])
+  })
+
+  test('the query of a ping URL is preserved', async () => {
+    const outside = await healthchecksDriver.create('outside', {
+      ...schema.parse({ url: { env: 'UNUSED' } }),
+      url: new InMemorySecret(`${server.url}/${KEY}/made/?create=1\n`),
+    })
+    expect(await outside.beat(unhealthy('x'), never)).toEqual({ ok: true })
+    expect(server.requests.at(-1)?.path).toBe(`/${KEY}/made/fail`)
+    expect(server.requests.at(-1)?.query.get('create')).toBe('1')
+  })
+})
+
+describe('the body', () => {
+  const long = unhealthy(...Array.from({ length: 3_000 }, (_, index) => `Reason ${index} ünï 💥.`))
+  const sentBytes = () => Buffer.byteLength(server.requests.at(-1)?.text ?? '')
+
+  test('the ping body is cut at a character boundary to 10 kB or to the limit that the server announces', async () => {
+    const outside = await byUuid()
+    await outside.beat(long, never)
+    expect(sentBytes()).toBeLessThanOrEqual(10_000)
+    expect(sentBytes()).toBeGreaterThan(9_900)
+    expect(server.requests.at(-1)?.text.endsWith('…')).toBe(true)
+    expect(server.requests.at(-1)?.text).not.toContain('\uFFFD')
+    await reopen({ bodyLimit: 500 })
+    const elsewhere = await byUuid()
+    await elsewhere.beat(HEALTHY, never)
+    await elsewhere.beat(long, never)
+    expect(sentBytes()).toBeLessThanOrEqual(500)
+    await reopen({ bodyLimit: 100_000 })
+    const hosted = await byUuid()
+    await hosted.beat(HEALTHY, never)
+    await hosted.beat(long, never)
+    expect(sentBytes()).toBeGreaterThan(50_000)
+    expect(sentBytes()).toBeLessThanOrEqual(100_000)
+  })
+
+  test('the ping body keeps the default limit if the server announces none or an invalid one', async () => {
+    await reopen({ bodyLimit: undefined })
+    const outside = await byUuid()
+    await outside.beat(HEALTHY, never)
+    await outside.beat(long, never)
+    expect(sentBytes()).toBeLessThanOrEqual(10_000)
+    await reopen({ bodyLimit: 0 })
+    const none = await byUuid()
+    await none.beat(HEALTHY, never)
+    await none.beat(long, never)
+    expect(sentBytes()).toBe(0)
+  })
+})
+
+describe('rejected pings', () => {
+  const unknown = '00000000-d4c7-4bf5-bcc8-b8d8a82ea278'
+
+  test.each([
+    [false, '404'],
+    [true, '200'],
+  ])(
+    'a ping that does not count is reported with a remedy (server responds OK anyway: %s)',
+    async (saysOkAnyway, status) => {
+      await reopen({ saysOkAnyway })
+      expect(await (await byUuid(unknown)).beat(HEALTHY, never)).toEqual({
+        ok: false,
+        code: 'not-found',
+        sentence: `Healthchecks has no check with this address (${status}): copy its ping URL again`,
+      })
+      expect(await (await bySlug('nobody')).beat(HEALTHY, never)).toEqual({
+        ok: false,
+        code: 'not-found',
+        sentence: `Healthchecks has no check with this ping key and slug (${status}): make one, or set \`create: true\``,
+      })
+      const outside = await byUuid()
+      for (let ping = 0; ping < 5; ping += 1) expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
+      expect(await outside.beat(HEALTHY, never)).toMatchObject({
+        code: 'rate-limited',
+        sentence: expect.stringMatching(/at most 5 pings/),
+      })
+      nowMs += 60_000
+      expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
+    },
+  )
+
+  test('a slug that several checks share is reported as ambiguous', async () => {
+    manners.add(unknown, 'watchdog')
+    const outcome = await (await bySlug('watchdog')).beat(HEALTHY, never)
+    expect(outcome).toMatchObject({
+      code: 'ambiguous',
+      sentence: expect.stringMatching(/several checks .* have this slug \(409\)/),
+    })
+    expect(manners.checks.flatMap(({ pings }) => pings)).toEqual([])
+  })
+
+  test('an invalid ping URL or one that leads to another service is reported', async () => {
+    expect(await (await byUuid('not-a-uuid')).beat(HEALTHY, never)).toMatchObject({
+      code: 'rejected',
+      sentence: expect.stringMatching(/\(400\)/),
+    })
+    server.mode = 'garbage'
+    expect(await (await byUuid()).beat(HEALTHY, never)).toMatchObject({
+      code: 'malformed-answer',
+      sentence: expect.stringMatching(/^the response \(HTTP 200\) is not from Healthchecks/),
+    })
+    server.mode = 'error'
+    expect(await (await byUuid()).beat(HEALTHY, never)).toEqual({
+      ok: false,
+      code: 'server-error',
+      sentence: 'the server returned HTTP 500',
+    })
+  })
+})
+
+describe('the configuration', () => {
+  const url = { env: 'HC_URL' }
+  const pingKey = { env: 'HC_KEY' }
+
+  test.each([
+    [{}, 'url'],
+    [{ url, pingKey, slug: 'a' }, 'url'],
+    [{ url, slug: 'a' }, 'url'],
+    [{ pingKey }, 'slug'],
+    [{ pingKey, slug: 'Not A Slug' }, 'slug'],
+    [{ pingKey, slug: 'a', base: 'ftp://x' }, 'base'],
+    [{ url: 'https://hc-ping.com/inline' }, 'url'],
+    [{ url, timeout: '0s' }, 'timeout'],
+  ])('the Healthchecks settings %j are rejected', (settings, path) => {
+    const result = schema.safeParse(settings)
+    expect(result.error?.issues[0]?.path.join('.')).toBe(path)
+    expect(JSON.stringify(result.error)).not.toContain('inline')
+  })
+
+  test('the Healthchecks server defaults to the hosted service', () => {
+    expect(schema.parse({ pingKey, slug: 'a' })).toMatchObject({ base: 'https://hc-ping.com', timeout: 10_000 })
+  })
+})

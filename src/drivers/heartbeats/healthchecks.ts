@@ -1,0 +1,168 @@
+import { z } from 'zod'
+import { secret } from '../../config/values.ts'
+import type { HttpResponse } from '../../io/http-client/call.ts'
+import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+import {
+  addressOf,
+  appendPath,
+  BEAT_ACCEPTED,
+  failedBeat,
+  type HttpCaller,
+  httpSettings,
+  INVALID_URL_MESSAGE,
+  loadHttpCall,
+  noResponse,
+  outcomeOf,
+  withSecrets,
+} from './call.ts'
+import { reportText, truncateUtf8 } from './report-text.ts'
+
+/** The configuration of a `healthchecks` heartbeat. */
+export const schema = z
+  .strictObject({
+    url: secret('token')
+      .optional()
+      .describe(
+        'The ping URL of the check, as Healthchecks shows it: by uuid, or by ping key and slug. Keep it secret: anyone who has it can report the watchdog as healthy.',
+      ),
+    pingKey: secret('token').optional().describe('In place of `url`: the ping key of the project.'),
+    slug: z
+      .string()
+      .regex(/^[a-z0-9_-]{1,100}$/, 'a slug of a-z, 0-9, hyphens and underscores is expected')
+      .optional()
+      .describe('With `pingKey`: the slug of the check.'),
+    base: z
+      .url({ protocol: /^https?$/, error: 'the address of a server is expected, such as https://hc-ping.com' })
+      .prefault('https://hc-ping.com')
+      .describe('With `pingKey`: the base URL for pings. For a self-hosted server, use `https://HOST/ping`.'),
+    create: z
+      .boolean()
+      .default(false)
+      .describe('With a slug: create the check on the first ping (`?create=1`) if it does not exist.'),
+    ...httpSettings(),
+  })
+  .refine(({ url, pingKey, slug }) => (url === undefined) !== (pingKey === undefined && slug === undefined), {
+    path: ['url'],
+    error: 'a ping URL is expected, or a ping key with a slug, and not both',
+  })
+  .refine(({ pingKey, slug }) => (pingKey === undefined) === (slug === undefined), {
+    path: ['slug'],
+    error: 'pingKey and slug must be set together',
+  })
+
+type HealthchecksSettings = SettingsOf<typeof schema>
+
+/** The heartbeat driver for hosted and self-hosted Healthchecks. */
+export const healthchecksDriver = {
+  type: 'healthchecks',
+  schema,
+  create: async (name, settings) => new Healthchecks(name, settings, await loadHttpCall()),
+} satisfies HeartbeatDriver<HealthchecksSettings>
+
+/** The number of body bytes that a server stores by default (`PING_BODY_LIMIT`). hc-ping.com accepts 100 kB. */
+const DEFAULT_BODY_LIMIT = 10_000
+const MAX_BODY_LIMIT = 100_000
+const MAX_RESPONSE_LENGTH = 200
+
+/**
+ * Sends heartbeats through the Healthchecks pinging API (https://healthchecks.io/docs/http_api/). The bare URL signals
+ * success, and `/start` and `/fail` are appended for the other signals. A started run that is not finished marks the
+ * check as down after the grace time, regardless of other pings. Requests therefore carry no run ID (`rid`), so that
+ * any ping finishes a run, even one started by a process that was killed (`Check.ping` and `Check.get_status` in
+ * hc/api/models.py, healthchecks 4.3).
+ */
+export class Healthchecks implements HeartbeatSender {
+  readonly name: string
+  readonly type = 'healthchecks'
+  readonly #settings: HealthchecksSettings
+  readonly #call: HttpCaller
+  #bodyLimit = DEFAULT_BODY_LIMIT
+
+  constructor(name: string, settings: HealthchecksSettings, call: HttpCaller) {
+    this.name = name
+    this.#settings = settings
+    this.#call = call
+  }
+
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
+    return this.#ping(report.well ? [] : ['fail'], reportText(report), signal)
+  }
+
+  start(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
+    return this.#ping(['start'], `${report.sender}: started`, signal)
+  }
+
+  #ping(action: readonly string[], body: string, signal: AbortSignal): Promise<HeartbeatOutcome> {
+    return withSecrets(async () => {
+      const check = this.#address()
+      if (check === undefined) return failedBeat('bad-address', INVALID_URL_MESSAGE)
+      const url = appendPath(check, ...action)
+      const answer = await this.#call({
+        url: url.href,
+        body: truncateUtf8(body, this.#bodyLimit),
+        headers: { 'content-type': 'text/plain; charset=utf-8' },
+        timeoutMs: this.#settings.timeout,
+        signal,
+        tls: this.#settings.tls,
+      })
+      if (!answer.ok) return noResponse(answer)
+      this.#updateBodyLimit(answer)
+      return this.#outcome(answer)
+    })
+  }
+
+  #address(): URL | undefined {
+    const { url, pingKey, slug = '', base, create } = this.#settings
+    const address = addressOf(url?.reveal() ?? base)
+    if (address === undefined) return undefined
+    const check = pingKey === undefined ? address : appendPath(address, pingKey.reveal(), slug)
+    if (create) check.searchParams.set('create', '1')
+    return check
+  }
+
+  #updateBodyLimit({ headers }: HttpResponse): void {
+    const limit = Number(headers['ping-body-limit'])
+    if (Number.isInteger(limit) && limit >= 0) this.#bodyLimit = Math.min(limit, MAX_BODY_LIMIT)
+  }
+
+  #outcome(answer: HttpResponse): HeartbeatOutcome {
+    const { status, text, retryAfterMs } = answer
+    // Older servers respond with 200 and `OK (not found)` or `OK (rate limited)`, although the ping did not count.
+    const words = status === 200 ? text.slice(0, 100) : ''
+    if (status === 404 || /\(not found\)/i.test(words)) return failedBeat('not-found', this.#notFoundMessage(status))
+    if (status === 429 || /\(rate limited\)/i.test(words)) {
+      return failedBeat('rate-limited', 'Healthchecks accepts at most 5 pings per minute for each check', retryAfterMs)
+    }
+    if (status === 409) {
+      return failedBeat(
+        'ambiguous',
+        'several checks of the project have this slug (409), and none was pinged: give one of them another slug, or use the URL with its uuid',
+      )
+    }
+    if (status === 400) {
+      return failedBeat(
+        'rejected',
+        'Healthchecks does not recognise the address as a check (400): copy its ping URL again',
+      )
+    }
+    // Healthchecks responds with a word or two of plain text. Anything else is probably a login page or a proxy.
+    if (status >= 200 && status < 300 && (text.length > MAX_RESPONSE_LENGTH || text.includes('<'))) {
+      return failedBeat(
+        'malformed-answer',
+        `the response (HTTP ${status}) is not from Healthchecks: check the ping URL`,
+      )
+    }
+    return status === 201 ? BEAT_ACCEPTED : outcomeOf(answer)
+  }
+
+  #notFoundMessage(status: number): string {
+    const what =
+      this.#settings.slug === undefined ? 'no check with this address' : 'no check with this ping key and slug'
+    const remedy =
+      this.#settings.slug === undefined || this.#settings.create
+        ? 'copy its ping URL again'
+        : 'make one, or set `create: true`'
+    return `Healthchecks has ${what} (${status}): ${remedy}`
+  }
+}

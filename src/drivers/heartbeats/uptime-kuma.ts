@@ -1,0 +1,108 @@
+import { z } from 'zod'
+import { secret } from '../../config/values.ts'
+import { parseJsonObject } from '../../core/json.ts'
+import type { HttpResponse } from '../../io/http-client/call.ts'
+import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+import {
+  addressOf,
+  BEAT_ACCEPTED,
+  failedBeat,
+  type HttpCaller,
+  httpSettings,
+  INVALID_URL_MESSAGE,
+  loadHttpCall,
+  noResponse,
+  outcomeOf,
+  withSecrets,
+} from './call.ts'
+import { reportLine, truncateUtf8 } from './report-text.ts'
+
+/** The configuration of an `uptime-kuma` heartbeat. */
+export const schema = z.strictObject({
+  url: secret('token').describe(
+    'The push URL of a monitor of type Push, as Uptime Kuma shows it (`https://HOST/api/push/TOKEN...`). Keep it secret: anyone who has it can report the watchdog as healthy.',
+  ),
+  ...httpSettings(),
+})
+
+type UptimeKumaSettings = SettingsOf<typeof schema>
+
+/**
+ * The heartbeat driver for an Uptime Kuma Push monitor. The monitor goes down one second after its heartbeat interval
+ * passes without a push (`bufferTime` in server/model/monitor.js, 2.5.3). With only one push per period, every late
+ * push would raise an alarm. The push route is not rate-limited.
+ */
+export const uptimeKumaDriver = {
+  type: 'uptime-kuma',
+  schema,
+  callsAPeriod: 3,
+  maxPerMinute: 30,
+  create: async (name, settings) => new UptimeKuma(name, settings, await loadHttpCall()),
+} satisfies HeartbeatDriver<UptimeKumaSettings>
+
+/** The message is sent in the query string, and Kuma includes it in its notifications. */
+const MAX_MESSAGE_BYTES = 1_000
+
+/**
+ * Sends heartbeats to an Uptime Kuma Push monitor (`server/routers/api-router.js`). `status` is up or down, `msg` is
+ * the text for people, and `ping` is the duration of the previous request in milliseconds, which Kuma plots. Kuma
+ * responds with `{"ok":true}`, or with 404 and `ok: false` if the token is unknown or the monitor is paused.
+ */
+class UptimeKuma implements HeartbeatSender {
+  readonly name: string
+  readonly type = 'uptime-kuma'
+  readonly #settings: UptimeKumaSettings
+  readonly #call: HttpCaller
+  #lastTookMs: number | undefined
+
+  constructor(name: string, settings: UptimeKumaSettings, call: HttpCaller) {
+    this.name = name
+    this.#settings = settings
+    this.#call = call
+  }
+
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
+    return withSecrets(async () => {
+      const url = addressOf(this.#settings.url.reveal())
+      if (url === undefined) return failedBeat('bad-address', INVALID_URL_MESSAGE)
+      // The URL that Kuma displays already contains these parameters, so they are overwritten.
+      url.searchParams.set('status', report.well ? 'up' : 'down')
+      url.searchParams.set('msg', truncateUtf8(reportLine(report), MAX_MESSAGE_BYTES))
+      url.searchParams.set('ping', this.#lastTookMs === undefined ? '' : String(Math.round(this.#lastTookMs)))
+      const begunMs = performance.now()
+      const answer = await this.#call({
+        url: url.href,
+        timeoutMs: this.#settings.timeout,
+        signal,
+        tls: this.#settings.tls,
+      })
+      if (!answer.ok) return noResponse(answer)
+      this.#lastTookMs = performance.now() - begunMs
+      return outcomeFrom(answer)
+    })
+  }
+}
+
+function outcomeFrom(answer: HttpResponse): HeartbeatOutcome {
+  const { status, text } = answer
+  const said = parsePushResponse(text)
+  // Depending on its version, Kuma sends this error with status 404, 500 or 200.
+  if (status === 404 || (said?.ok === false && /not found or not active/i.test(said.msg))) {
+    const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): check whether it is paused or deleted`
+    return failedBeat('not-found', sentence)
+  }
+  if (status < 200 || status >= 300) return outcomeOf(answer)
+  if (said === undefined) {
+    return failedBeat(
+      'malformed-answer',
+      `the response (HTTP ${status}) is not from Uptime Kuma: check that the URL belongs to a Push monitor`,
+    )
+  }
+  return said.ok ? BEAT_ACCEPTED : failedBeat('rejected', 'Uptime Kuma rejected the heartbeat (ok: false)')
+}
+
+function parsePushResponse(text: string): { readonly ok: boolean; readonly msg: string } | undefined {
+  const { ok, msg } = parseJsonObject(text) ?? {}
+  return typeof ok === 'boolean' ? { ok, msg: typeof msg === 'string' ? msg : '' } : undefined
+}

@@ -1,0 +1,87 @@
+import { z } from 'zod'
+import { secret } from '../../config/values.ts'
+import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+import {
+  addressOf,
+  failedBeat,
+  type HttpCaller,
+  httpSettings,
+  INVALID_URL_MESSAGE,
+  loadHttpCall,
+  noResponse,
+  outcomeOf,
+  withSecrets,
+} from './call.ts'
+import { reportText, truncateUtf8 } from './report-text.ts'
+
+/** The configuration of a `url` heartbeat. */
+export const schema = z.strictObject({
+  url: secret('token').describe(
+    'The URL to request while the watchdog is healthy. Keep it secret: anyone who has it can report the watchdog as healthy.',
+  ),
+  failUrl: secret('token')
+    .optional()
+    .describe(
+      'The URL to request while the watchdog is unhealthy. Without it, no request is sent, and the missing heartbeat raises the alarm.',
+    ),
+  method: z
+    .enum(['GET', 'POST', 'PUT', 'HEAD'])
+    .default('GET')
+    .describe(
+      'The HTTP method. POST and PUT send a short text that says that the watchdog is healthy or lists its problems.',
+    ),
+  token: secret('token')
+    .optional()
+    .describe('A token to send as `Authorization: Bearer ...`, if the service requires one.'),
+  ...httpSettings(),
+})
+
+type UrlSettings = SettingsOf<typeof schema>
+
+/** The heartbeat driver for an arbitrary URL. */
+export const urlDriver = {
+  type: 'url',
+  schema,
+  create: async (name, settings) => new UrlHeartbeat(name, settings, await loadHttpCall()),
+} satisfies HeartbeatDriver<UrlSettings>
+
+const MAX_BODY_BYTES = 10_000
+
+/** Sends heartbeats to any service that notices when a URL is no longer requested. Any 2xx status counts as success. */
+class UrlHeartbeat implements HeartbeatSender {
+  readonly name: string
+  readonly type = 'url'
+  readonly #settings: UrlSettings
+  readonly #call: HttpCaller
+
+  constructor(name: string, settings: UrlSettings, call: HttpCaller) {
+    this.name = name
+    this.#settings = settings
+    this.#call = call
+  }
+
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
+    const { url, failUrl, method, token, timeout, tls } = this.#settings
+    const secret = report.well ? url : failUrl
+    if (secret === undefined) return Promise.resolve({ ok: true, skipped: true })
+    return withSecrets(async () => {
+      const address = addressOf(secret.reveal())
+      if (address === undefined) return failedBeat('bad-address', INVALID_URL_MESSAGE)
+      const hasBody = method === 'POST' || method === 'PUT'
+      const answer = await this.#call({
+        url: address.href,
+        method,
+        headers: {
+          ...(hasBody ? { 'content-type': 'text/plain; charset=utf-8' } : {}),
+          ...(token === undefined ? {} : { authorization: `Bearer ${token.reveal()}` }),
+        },
+        ...(hasBody ? { body: truncateUtf8(reportText(report), MAX_BODY_BYTES) } : {}),
+        timeoutMs: timeout,
+        signal,
+        tls,
+      })
+      return answer.ok ? outcomeOf(answer) : noResponse(answer)
+    })
+  }
+}

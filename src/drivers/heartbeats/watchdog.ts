@@ -1,0 +1,90 @@
+import { z } from 'zod'
+import { entryName, secret } from '../../config/values.ts'
+import type { HeartbeatDriver, HeartbeatOutcome, HeartbeatReport, HeartbeatSender } from '../../ports/heartbeat.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+import {
+  addressOf,
+  appendPath,
+  failedBeat,
+  type HttpCaller,
+  httpSettings,
+  loadHttpCall,
+  noResponse,
+  outcomeOf,
+  withSecrets,
+} from './call.ts'
+import { truncateUtf8 } from './report-text.ts'
+
+const ADDRESS_EXPECTED =
+  'the address of the other watchdog is expected, such as https://watch.example.org:8000, without credentials, query or fragment'
+
+/** The configuration of a `watchdog` heartbeat. */
+export const schema = z.strictObject({
+  url: z
+    .url({ protocol: /^https?$/, error: ADDRESS_EXPECTED })
+    .refine((text) => {
+      const url = URL.parse(text)
+      return url !== null && url.username === '' && url.password === '' && url.search === '' && url.hash === ''
+    }, ADDRESS_EXPECTED)
+    .describe('The HTTP address of the other watchdog. Behind a proxy, include the path.'),
+  expectedAs: entryName().describe('The name of this watchdog’s entry in the other watchdog’s `deadman.expect`.'),
+  token: secret('token').describe('The token of that entry, or the other watchdog’s `hooks` token.'),
+  ...httpSettings(),
+})
+
+type WatchdogSettings = SettingsOf<typeof schema>
+
+/** The heartbeat driver for another proxmox-watchdog instance. */
+export const watchdogDriver = {
+  type: 'watchdog',
+  schema,
+  create: async (name, settings) => new WatchdogHeartbeat(name, settings, await loadHttpCall()),
+} satisfies HeartbeatDriver<WatchdogSettings>
+
+const MAX_REASONS = 20
+const MAX_REASON_BYTES = 500
+
+/**
+ * Sends heartbeats to another proxmox-watchdog by `POST /heartbeats/<name>`, with a bearer token and the body `{
+ * status: "well" | "ill", reasons, sender }`.
+ */
+class WatchdogHeartbeat implements HeartbeatSender {
+  readonly name: string
+  readonly type = 'watchdog'
+  readonly #settings: WatchdogSettings
+  readonly #call: HttpCaller
+
+  constructor(name: string, settings: WatchdogSettings, call: HttpCaller) {
+    this.name = name
+    this.#settings = settings
+    this.#call = call
+  }
+
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
+    return withSecrets(async () => {
+      const { url, expectedAs, token, timeout, tls } = this.#settings
+      const server = addressOf(url)
+      if (server === undefined) return failedBeat('bad-address', 'its address does not begin with https:// or http://')
+      const answer = await this.#call({
+        url: appendPath(server, 'heartbeats', expectedAs).href,
+        body: JSON.stringify({
+          status: report.well ? 'well' : 'ill',
+          reasons: report.reasons.slice(0, MAX_REASONS).map((reason) => truncateUtf8(reason, MAX_REASON_BYTES)),
+          sender: report.sender,
+        }),
+        headers: { 'content-type': 'application/json', authorization: `Bearer ${token.reveal()}` },
+        timeoutMs: timeout,
+        signal,
+        tls,
+      })
+      if (!answer.ok) return noResponse(answer)
+      if (answer.status === 404) {
+        return failedBeat(
+          'not-found',
+          `the other watchdog expects no heartbeat named ${expectedAs} (404): add it to its deadman.expect`,
+        )
+      }
+      return outcomeOf(answer)
+    })
+  }
+}

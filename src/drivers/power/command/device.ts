@@ -1,0 +1,142 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { commandIdentity } from '../../../io/process/configured-words.ts'
+import {
+  type DeviceError,
+  type DeviceIdentity,
+  type DeviceOutcome,
+  deviceFailure,
+  type OutletReading,
+  type PowerDevice,
+} from '../../../ports/power-device.ts'
+import type { CommandSettings } from './driver.ts'
+import { runCommand } from './run.ts'
+
+const VERIFY_PAUSE_MS = 500
+
+/**
+ * A power device that a user's program controls. Exit code 0 is only an acknowledgement; the status must confirm it.
+ */
+export class CommandDevice implements PowerDevice {
+  readonly name: string
+  readonly driver = 'command'
+  readonly #settings: CommandSettings
+  #identity: string | undefined
+
+  constructor(name: string, settings: CommandSettings) {
+    this.name = name
+    this.#settings = settings
+  }
+
+  /**
+   * Identifies the device by the output of `identify`, else by the configured ID, else by a hash of the status command.
+   */
+  async identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
+    const { command, id } = this.#settings
+    const status = Array.isArray(command) ? command : command.status
+    this.#identity ??= id ?? commandIdentity(status)
+    let deviceId = this.#identity
+    if (!Array.isArray(command) && command.identify !== undefined) {
+      const run = await runCommand(this.name, this.#settings, 'identify', '', signal)
+      if ('error' in run) return deviceFailure(run.error)
+      const printed = identityOf(run.stdout)
+      if (printed === undefined) return malformed('the identify command did not print one line')
+      if (id !== undefined && printed !== id) {
+        const sentence = `the identify command printed ${printed}, but ${id} is configured`
+        return deviceFailure({ code: 'identity-mismatch', sentence, mayHaveLanded: false })
+      }
+      deviceId = printed
+    }
+    const outlets = await this.readAll(signal)
+    if (!outlets.ok) return outlets
+    return { ok: true, value: { deviceId, model: 'command', outlets: outlets.value } }
+  }
+
+  async readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
+    const readings: OutletReading[] = []
+    for (const outlet of this.#settings.outletNames ?? ['']) {
+      const reading = await this.read(outlet, signal)
+      if (!reading.ok) return reading
+      readings.push(reading.value)
+    }
+    return { ok: true, value: readings }
+  }
+
+  async read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
+    const unknown = this.#unknownOutlet(outlet)
+    if (unknown) return deviceFailure(unknown)
+    const run = await runCommand(this.name, this.#settings, 'status', outlet, signal)
+    if ('error' in run) return deviceFailure(run.error)
+    const reading = readingOf(run.stdout, outlet)
+    return reading ? { ok: true, value: reading } : malformed('the status command printed neither on nor off')
+  }
+
+  turnOff(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
+    return this.#switchAndVerify('off', outlet, signal)
+  }
+
+  turnOn(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
+    return this.#switchAndVerify('on', outlet, signal)
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve()
+  }
+
+  async #switchAndVerify(
+    wanted: 'on' | 'off',
+    outlet: string,
+    signal: AbortSignal,
+  ): Promise<DeviceOutcome<OutletReading>> {
+    const unknown = this.#unknownOutlet(outlet)
+    if (unknown) return deviceFailure(unknown)
+    const run = await runCommand(this.name, this.#settings, wanted, outlet, signal)
+    if ('error' in run) return deviceFailure(run.error)
+    const endMs = performance.now() + this.#settings.verifyWithin
+    while (true) {
+      const reading = await this.read(outlet, signal)
+      if (!reading.ok) return deviceFailure({ ...reading.error, mayHaveLanded: true })
+      if (reading.value.state === wanted) return reading
+      if (performance.now() + VERIFY_PAUSE_MS > endMs)
+        return deviceFailure(stateUnchangedError(wanted, reading.value.state))
+      // If the signal aborts during the pause, the next run does not start and reports the abort.
+      await sleep(VERIFY_PAUSE_MS, undefined, { signal }).catch(() => {})
+    }
+  }
+
+  #unknownOutlet(outlet: string): DeviceError | undefined {
+    const names = this.#settings.outletNames ?? ['']
+    if (names.includes(outlet)) return undefined
+    const known = this.#settings.outletNames?.join(', ') ?? 'none (set outletNames)'
+    return {
+      code: 'no-such-outlet',
+      sentence: `there is no outlet '${outlet}'; configured outlets: ${known}`,
+      mayHaveLanded: false,
+    }
+  }
+}
+
+function stateUnchangedError(wanted: 'on' | 'off', state: OutletReading['state']): DeviceError {
+  const sentence = `the ${wanted} command reported success, but the status is still ${state}`
+  return { code: 'refused', sentence, mayHaveLanded: true }
+}
+
+function malformed(sentence: string): DeviceOutcome<never> {
+  return deviceFailure({ code: 'malformed-answer', sentence, mayHaveLanded: false })
+}
+
+/** Matches `on`, `off` or `unknown`, optionally followed by the watts, as in `on 61.5` or `on 61.5 W`. */
+const STATUS = /^(on|off|unknown)(?:\s+(\d{1,6}(?:\.\d+)?)(?:\s*W)?)?$/i
+
+/** Parses the output of a status command. Returns undefined unless it is one line in the expected format. */
+function readingOf(stdout: string, outlet: string): OutletReading | undefined {
+  const match = STATUS.exec(stdout.trim())
+  if (!match?.[1]) return undefined
+  const state = match[1].toLowerCase() as OutletReading['state']
+  return match[2] === undefined ? { outlet, state } : { outlet, state, watts: Number(match[2]) }
+}
+
+/** Parses the output of an identify command. Returns undefined unless it is exactly one line. */
+function identityOf(stdout: string): string | undefined {
+  const line = stdout.trim()
+  return /^[\x20-\x7e\u00a0-\uffff]{1,200}$/.test(line) ? line : undefined
+}

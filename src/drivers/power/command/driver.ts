@@ -1,0 +1,78 @@
+import { z } from 'zod'
+import { duration, secret } from '../../../config/values.ts'
+import type { PowerDriver } from '../../../ports/power-device.ts'
+
+const NO_NUL = /^[^\0]*$/
+const PROGRAM = /^(?:\/[^\0]+|[^/\0\s][^/\0]*)$/
+
+const argv = () =>
+  z
+    .array(z.string().regex(NO_NUL))
+    .min(1, 'the program and its arguments are expected, such as [/usr/local/bin/outlet, --quiet]')
+    .refine((words) => PROGRAM.test(words[0] ?? ''), 'the program is expected as a full path or as a name in the PATH')
+
+const oneLine = () => z.string().regex(/^[^\r\n\0]+$/, 'one line of text is expected')
+
+/** The configuration of a `command` power device. Outlet labels and limits are configured outside the driver. */
+export const schema = z.strictObject({
+  command: z
+    .union([argv(), z.strictObject({ status: argv(), off: argv(), on: argv(), identify: argv().optional() })], {
+      error: 'a program with its arguments is expected, or one for each of status, off and on',
+    })
+    .describe(
+      'Your own program, as a list of program and arguments (no shell). A single list is run with the action (status, off or on) and ' +
+        'the outlet as its last two arguments. Alternatively, give one list each for status, off, on and optionally identify. These are ' +
+        'run as given, with {outlet} replaced in the arguments. The environment always contains WATCHDOG_ACTION, WATCHDOG_OUTLET ' +
+        'and WATCHDOG_DEVICE. Exit code 0 is success; 69 means that the device is not responding, 77 that it refuses the ' +
+        'credentials. status prints one line: on or off, followed by the watts if there is a meter (on 61.5). It is ' +
+        'required, because an acknowledged command may not have taken effect. identify prints one line, the ' +
+        'identity of the device.',
+    ),
+  outletNames: z
+    .array(oneLine())
+    .min(1)
+    .refine((names) => new Set(names).size === names.length, 'an outlet is listed twice')
+    .optional()
+    .describe(
+      'The outlets that the program serves. Omit this if it switches a single device; the outlet name is then empty.',
+    ),
+  env: z
+    .record(
+      z
+        .string()
+        .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'the name of a variable is expected')
+        .refine((name) => !name.startsWith('WATCHDOG_'), 'variables named WATCHDOG_... are set by the watchdog'),
+      z.union([z.string().regex(NO_NUL), secret()]),
+    )
+    .default({})
+    .describe(
+      'Environment variables for the program, such as a password given as a secret. It inherits PATH, HOME and TZ from the watchdog.',
+    ),
+  id: oneLine().max(200).optional().describe('The identity to pin. If identify is also given, its output must match.'),
+  timeout: duration(100).default(30_000).describe('How long one run of the program may take before it is killed.'),
+  verifyWithin: duration()
+    .default(10_000)
+    .describe('How long to keep polling status after OFF or ON until it reports the requested state.'),
+})
+
+export type CommandSettings = z.output<typeof schema>
+
+/** The time needed to stop a program that timed out: SIGTERM, then SIGKILL, then reading its remaining output. */
+const MARGIN_MS = 3000
+
+/** The power driver that runs a user's program. */
+export const commandDriver = {
+  driver: 'command',
+  schema,
+  addressing: ({ outletNames }) => {
+    if (!Array.isArray(outletNames)) return { outlet: 'none' }
+    return { outlet: 'required', names: outletNames.filter((name) => typeof name === 'string') }
+  },
+  endpoint: ({ command }) => JSON.stringify(command),
+  // The worst case is the command, the verification period and a status check that starts just before that period ends.
+  slowestCommandMs: (settings) => 2 * (settings.timeout + MARGIN_MS) + settings.verifyWithin,
+  async create(name, settings) {
+    const { CommandDevice } = await import('./device.ts')
+    return new CommandDevice(name, settings)
+  },
+} satisfies PowerDriver<CommandSettings>

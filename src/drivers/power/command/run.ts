@@ -1,0 +1,101 @@
+import { Secret, SecretMissing } from '../../../config/secret.ts'
+import { durationText } from '../../../core/phrase.ts'
+import { secretArguments } from '../../../io/process/configured-words.ts'
+import { lastOutputLine } from '../../../io/process/last-words.ts'
+import { type ChildOutcome, runChild } from '../../../io/process/run-child.ts'
+import type { DeviceError, DeviceErrorCode } from '../../../ports/power-device.ts'
+import type { CommandSettings } from './driver.ts'
+
+export type CommandAction = 'status' | 'off' | 'on' | 'identify'
+
+/** The output of a successful run, or the error. */
+export type CommandRun = { readonly stdout: string } | { readonly error: DeviceError }
+
+const MAX_OUTPUT_BYTES = 64 * 1024
+const KILL_GRACE_MS = 1000
+
+/** Scripts can use the exit codes EX_UNAVAILABLE and EX_NOPERM from sysexits.h. */
+const BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = { 69: 'unreachable', 77: 'credentials-refused' }
+
+/**
+ * Runs the program for one action. Once an on or off command has started, it may have taken effect even if it fails.
+ */
+export async function runCommand(
+  device: string,
+  settings: CommandSettings,
+  action: CommandAction,
+  outlet: string,
+  signal: AbortSignal,
+): Promise<CommandRun> {
+  const env: Record<string, string> = {}
+  const secrets: string[] = []
+  for (const [name, value] of Object.entries(settings.env)) {
+    try {
+      env[name] = value instanceof Secret ? value.reveal() : value
+    } catch (error) {
+      if (!(error instanceof SecretMissing)) throw error
+      return refused(`the ${action} command was not run: the variable ${name}: ${error.message}`)
+    }
+    if (env[name].includes('\0'))
+      return refused(`the ${action} command was not run: the variable ${name} contains a NUL byte`)
+    if (value instanceof Secret) secrets.push(env[name])
+  }
+  const [program = '', ...args] = argvOf(settings.command, action, outlet)
+  const outcome = await runChild({
+    command: program,
+    args,
+    timeoutMs: settings.timeout,
+    killGraceMs: KILL_GRACE_MS,
+    maxOutputBytes: MAX_OUTPUT_BYTES,
+    signal,
+    env: { ...env, WATCHDOG_ACTION: action, WATCHDOG_OUTLET: outlet, WATCHDOG_DEVICE: device },
+  })
+  return classifyRun(outcome, action, [
+    ...secrets,
+    ...secretArguments(configuredFor(settings.command, action).slice(1)),
+  ])
+}
+
+function argvOf(command: CommandSettings['command'], action: CommandAction, outlet: string): readonly string[] {
+  if (Array.isArray(command)) return [...command, action, outlet]
+  const [program = '', ...args] = configuredFor(command, action)
+  return [program, ...args.map((argument) => argument.replaceAll('{outlet}', () => outlet))]
+}
+
+const configuredFor = (command: CommandSettings['command'], action: CommandAction): readonly string[] =>
+  Array.isArray(command) ? command : (command[action] ?? [])
+
+function classifyRun(outcome: ChildOutcome, action: CommandAction, secrets: readonly string[]): CommandRun {
+  const { end } = outcome
+  const started = end.kind !== 'not-started'
+  const mayHaveLanded = started && (action === 'off' || action === 'on')
+  const error = (code: DeviceErrorCode, sentence: string): CommandRun => {
+    const words = lastOutputLine(outcome, secrets)
+    return { error: { code, sentence: words === '' ? sentence : `${sentence}: ${words}`, mayHaveLanded } }
+  }
+  if (outcome.aborted) return error('aborted', `the ${action} command was stopped before it finished`)
+  if (!started) return error('agent-failed', end.sentence)
+  if (outcome.timedOut) {
+    return error('timeout', `the ${action} command timed out after ${durationText(outcome.durationMs)}`)
+  }
+  if (end.kind !== 'exited') {
+    return error(
+      'agent-failed',
+      `the ${action} command was killed${end.kind === 'signalled' ? ` by ${end.signal}` : ''}`,
+    )
+  }
+  if (end.exitCode !== 0) {
+    const code = BY_EXIT_CODE[end.exitCode] ?? 'agent-failed'
+    return error(code, `the ${action} command failed with exit code ${end.exitCode}`)
+  }
+  if (outcome.truncated)
+    return error(
+      'malformed-answer',
+      `the ${action} command printed more than ${MAX_OUTPUT_BYTES / 1024} KiB; one line is expected`,
+    )
+  return { stdout: outcome.stdout }
+}
+
+function refused(sentence: string): CommandRun {
+  return { error: { code: 'refused', sentence, mayHaveLanded: false } }
+}

@@ -1,0 +1,57 @@
+import { Secret, SecretMissing } from '../../../config/secret.ts'
+import { secretArguments } from '../../../io/process/configured-words.ts'
+import type { FenceSettings } from './driver.ts'
+
+export type AgentAction = 'on' | 'off' | 'status' | 'monitor' | 'list' | 'list-status'
+
+/** Matches the options that are treated as secrets even if the configuration gives them as plain values. */
+export const SECRET_OPTION = /pass|secret|token|community|api.?key/i
+
+/** The text for an agent's standard input, and the secret values in it that must be redacted from any output. */
+export type AgentInput = { readonly text: string; readonly secrets: readonly string[] }
+
+/**
+ * Builds the `key=value` lines that fence agents read (ClusterLabs FenceAgentAPI.md). Secrets are read on each call.
+ * Returns `problem` if a secret is missing or a value does not fit on one line.
+ */
+export function agentInput(
+  settings: FenceSettings,
+  action: AgentAction,
+  outlet: string,
+): AgentInput | { readonly problem: string } {
+  const lines = [`action=${action}`]
+  const secrets: string[] = []
+  for (const [key, option] of Object.entries(settings.options)) {
+    if (outlet !== '' && key === settings.plugOption) continue
+    const value = reveal(option)
+    if (typeof value !== 'string') return { problem: `the option ${key}: ${value.problem}` }
+    if ((option instanceof Secret || SECRET_OPTION.test(key)) && value !== '') secrets.push(value)
+    else secrets.push(...secretArguments([value].filter((word) => /[@?]/.test(word))))
+    if (/[\r\n\0]/.test(value)) return { problem: `the option ${key} must be one line of text` }
+    lines.push(`${key}=${quoted(value)}`)
+  }
+  if (outlet !== '') {
+    if (/[\r\n\0]/.test(outlet)) return { problem: 'the outlet must be one line of text' }
+    lines.push(`${settings.plugOption}=${quoted(outlet)}`)
+  }
+  return { text: `${lines.join('\n')}\n`, secrets }
+}
+
+function reveal(option: FenceSettings['options'][string]): string | { readonly problem: string } {
+  // A flag such as lanplus is sent as 1 or 0, because some agents accept only those values.
+  if (typeof option === 'boolean') return option ? '1' : '0'
+  if (!(option instanceof Secret)) return String(option)
+  try {
+    return option.reveal()
+  } catch (error) {
+    if (error instanceof SecretMissing) return { problem: error.message }
+    throw error
+  }
+}
+
+/**
+ * Quotes a value that the agents' library would otherwise alter. It trims lines and strips one pair of double quotes.
+ */
+function quoted(value: string): string {
+  return value !== value.trim() || /^".*"$/.test(value) ? `"${value}"` : value
+}

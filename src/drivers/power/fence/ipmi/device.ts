@@ -1,0 +1,107 @@
+import { existsSync } from 'node:fs'
+import type { DeviceIdentity, DeviceOutcome, PowerDevice } from '../../../../ports/power-device.ts'
+import {
+  type DeviceCall,
+  type DeviceProtocol,
+  DONE,
+  failed,
+  type SwitchCommand,
+  VerifiedDevice,
+} from '../../verified-device.ts'
+import { FenceDevice } from '../device.ts'
+import type { IpmiSettings } from './driver.ts'
+import { Ipmitool } from './ipmitool.ts'
+
+/** The GUID is requested as raw bytes, because the output of `mc guid` depends on the ipmitool version. */
+const GET_SYSTEM_GUID = ['raw', '0x06', '0x37']
+
+export function createIpmi(name: string, settings: IpmiSettings): PowerDevice {
+  const facts = {
+    name,
+    driver: 'ipmi',
+    address: settings.address,
+    timing: settings,
+    readsSlowly: true,
+    switchesSlowly: true,
+  }
+  return new VerifiedDevice(facts, new Ipmi(settings))
+}
+
+/**
+ * Switches with the fence agent but reads with ipmitool directly. The agent reports no identity, cannot distinguish a
+ * wrong password from a dead BMC, and starts Python for every query.
+ */
+class Ipmi implements DeviceProtocol {
+  readonly #settings: IpmiSettings
+  readonly #ipmitool: Ipmitool
+  #agentHasWorked = false
+
+  constructor(settings: IpmiSettings) {
+    this.#settings = settings
+    this.#ipmitool = new Ipmitool(settings)
+  }
+
+  async look({ signal }: DeviceCall): Promise<DeviceOutcome<DeviceIdentity>> {
+    const id = await this.#readId(signal)
+    if (!id.ok) return id
+    const agent = await this.#checkAgent(signal)
+    if (!agent.ok) return agent
+    const status = await this.#ipmitool.ask(['chassis', 'power', 'status'], signal)
+    if (!status.ok) return status
+    const state = /^Chassis Power is (\w+)$/m.exec(status.value)?.[1]
+    if (state !== 'on' && state !== 'off') return failed('malformed-answer', 'it reports no power state')
+    const transport = `IPMI 2.0 with cipher suite ${this.#ipmitool.cipher}`
+    return { ok: true, value: { deviceId: id.value, model: 'BMC', transport, outlets: [{ outlet: '', state }] } }
+  }
+
+  switch({ state }: SwitchCommand, { signal }: DeviceCall): Promise<DeviceOutcome<void>> {
+    return this.#agent().send(state, '', signal)
+  }
+
+  /**
+   * Returns the system GUID, which is optional in IPMI. The address is used only if the BMC reports that it has no
+   * GUID.
+   */
+  async #readId(signal: AbortSignal): Promise<DeviceOutcome<string>> {
+    const { address, port } = this.#settings
+    const answer = await this.#ipmitool.ask(GET_SYSTEM_GUID, signal)
+    if (!answer.ok) return answer.error.code === 'not-supported' ? { ok: true, value: `${address}:${port}` } : answer
+    const guid = answer.value.replace(/\s/g, '')
+    return /^[0-9a-f]{32}$/.test(guid)
+      ? { ok: true, value: guid }
+      : failed('malformed-answer', 'its GUID is unreadable')
+  }
+
+  /**
+   * Verifies that the agent works, so that a broken agent is found by a routine check rather than during a recovery.
+   */
+  async #checkAgent(signal: AbortSignal): Promise<DeviceOutcome<unknown>> {
+    const { agent } = this.#settings
+    if (!existsSync(agent)) {
+      return failed(
+        'agent-failed',
+        `${agent} is missing: install the package fence-agents-ipmilan (Debian 12: fence-agents)`,
+      )
+    }
+    const checked = this.#agentHasWorked ? DONE : await this.#agent().read('', signal)
+    this.#agentHasWorked = checked.ok
+    return checked
+  }
+
+  #agent(): FenceDevice {
+    const { agent, ipmitool, address, port, username, password, privilege, timeout } = this.#settings
+    const options = {
+      ip: address,
+      ipport: port,
+      username,
+      password,
+      lanplus: true,
+      cipher: this.#ipmitool.cipher,
+      privlvl: privilege,
+      ipmitool_path: ipmitool,
+      // The agent need not wait, because the state is read back anyway.
+      power_wait: 0,
+    }
+    return new FenceDevice('bmc', { agent, options, plugOption: 'plug', timeout })
+  }
+}

@@ -1,0 +1,40 @@
+import { z } from 'zod'
+import { networkAddress, port, secret } from '../../../../config/values.ts'
+import type { PowerDriver } from '../../../../ports/power-device.ts'
+import { slowestCommandMs, timingKeys } from '../../timing.ts'
+
+/** The agent splits its command line at spaces and quotes. */
+const program = () => z.string().regex(/^\/[^\s'"\\\0]+$/, 'a full path without spaces or quotes is expected')
+
+const schema = z.strictObject({
+  address: networkAddress().describe('Host name or IP address of the BMC, not of the host.'),
+  port: port().default(623).describe('UDP port of IPMI over LAN.'),
+  username: z
+    .string()
+    .regex(/^[ -~]{1,16}$/, 'a user name of 1 to 16 ASCII characters is expected')
+    .describe('A user of the BMC who may use IPMI over LAN.'),
+  password: secret().describe('The password of that user, at most 20 bytes long.'),
+  privilege: z
+    .enum(['operator', 'administrator'])
+    .default('operator')
+    .describe('The privilege level to request for the session. Operator is enough to control power.'),
+  cipher: z.int().min(1).max(17).optional().describe('The IPMI 2.0 cipher suite. Without it, 3 and 17 are tried.'),
+  agent: program().default('/usr/sbin/fence_ipmilan').describe('The path of fence_ipmilan, which switches the power.'),
+  ipmitool: program()
+    .default('/usr/bin/ipmitool')
+    .describe('The path of ipmitool, which reads the power state and is also run by the agent.'),
+  ...timingKeys('15s', '30s'),
+})
+
+export type IpmiSettings = z.output<typeof schema>
+
+/** The power driver for one server over IPMI 2.0. It runs `fence_ipmilan` with the options that most BMCs need. */
+export const ipmiDriver = {
+  driver: 'ipmi',
+  schema,
+  addressing: () => ({ outlet: 'none' }),
+  endpoint: ({ address, port }) => `${address}:${port}`,
+  slowestCommandMs,
+  create: async (name, settings) => (await import('./device.ts')).createIpmi(name, settings),
+  setup: async () => (await import('./setup.ts')).setup,
+} satisfies PowerDriver<IpmiSettings>

@@ -1,0 +1,124 @@
+import { lastOutputLine } from '../../../../io/process/last-words.ts'
+import { runChild } from '../../../../io/process/run-child.ts'
+import type { DeviceErrorCode, DeviceOutcome } from '../../../../ports/power-device.ts'
+import { LoginBackoff } from '../../login-pause.ts'
+import { failed } from '../../verified-device.ts'
+import type { IpmiSettings } from './driver.ts'
+
+/**
+ * The suites to try. Without one, ipmitool queries the BMC for its suites, which takes 10 s if the BMC ignores the
+ * query.
+ */
+const DEFAULT_CIPHERS = [3, 17]
+const MAX_PASSWORD_BYTES = 20
+const LACKS_PRIVILEGE = 'its user lacks the privilege to control power, or the cipher suite is limited to a lower one'
+
+/** The error messages that ipmitool 1.8.19 prints with `-v`. It exits with 1 for all of them. */
+const FAILURES: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
+  [/RAKP 2 HMAC is invalid/, 'credentials-refused', 'it refuses the password'],
+  [/unauthorized name/, 'credentials-refused', 'it does not know the username'],
+  [/insufficient resources/, 'refused', 'it has no free session'],
+  // No user is named when a session is opened, so "invalid role" at that step refers to the cipher suite.
+  [
+    /Error in open session response|invalid \w+ algorithm|no matching cipher suite|is not what we requested/,
+    'protocol-unsupported',
+    'it refuses the cipher suite: set cipher to one that is enabled in the BMC',
+  ],
+  [/(?:unauthorized|invalid) role|Privilege Level to \w+ failed:/, 'credentials-refused', LACKS_PRIVILEGE],
+  [
+    /Get Auth Capabilities error|no response from RAKP/,
+    'unreachable',
+    'no reply: check the address, and that IPMI over LAN is enabled in the BMC',
+  ],
+  [/Unable to send RAW command .*rsp=0x(?:c1|d4)/, 'not-supported', 'the command is not supported'],
+  // The BMC responded to the first message, because otherwise the "no reply" pattern above would have matched.
+  [
+    /Unable to establish IPMI v2/,
+    'protocol-unsupported',
+    'no session could be opened: check that IPMI 2.0 is enabled in the BMC, and set cipher to a suite that it offers',
+  ],
+]
+
+/** Reports whether another cipher suite might work. A BMC limits the privilege level separately for each suite. */
+function mayNeedOtherCipher(answer: DeviceOutcome<string>): boolean {
+  return !answer.ok && (answer.error.code === 'protocol-unsupported' || answer.error.sentence === LACKS_PRIVILEGE)
+}
+
+/** Queries a BMC with ipmitool and detects its cipher suite. The password is passed in the environment. */
+export class Ipmitool {
+  readonly #settings: IpmiSettings
+  readonly #pause = new LoginBackoff(() => performance.now())
+  /** The cipher suite that worked most recently. */
+  cipher: number
+
+  constructor(settings: IpmiSettings) {
+    this.#settings = settings
+    this.cipher = settings.cipher ?? (DEFAULT_CIPHERS[0] as number)
+  }
+
+  /** Runs `ipmitool COMMAND` and returns its standard output. */
+  async ask(command: readonly string[], signal: AbortSignal): Promise<DeviceOutcome<string>> {
+    const password = this.#settings.password.reveal()
+    if (Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
+      return failed(
+        'credentials-refused',
+        `the password is longer than the ${MAX_PASSWORD_BYTES} bytes that IPMI allows`,
+      )
+    }
+    const paused = this.#pause.holds(password)
+    if (paused !== undefined) return failed('credentials-refused', paused)
+    let answer = await this.#run(command, password, signal)
+    if (this.#settings.cipher === undefined && mayNeedOtherCipher(answer)) {
+      const first = this.cipher
+      this.cipher = DEFAULT_CIPHERS.find((other) => other !== first) as number
+      const second = await this.#run(command, password, signal)
+      if (!second.ok && second.error.code === 'protocol-unsupported') this.cipher = first
+      else answer = second
+    }
+    if (answer.ok) this.#pause.accepted()
+    else if (answer.error.code === 'credentials-refused') this.#pause.refused(password)
+    return answer
+  }
+
+  async #run(command: readonly string[], password: string, signal: AbortSignal): Promise<DeviceOutcome<string>> {
+    const { ipmitool, address, port, username, privilege, timeout } = this.#settings
+    // ipmitool tries two kinds of opening request, each twice, and waits longer each time.
+    const retrySeconds = Math.max(1, Math.floor(timeout / 7000))
+    const options = {
+      I: 'lanplus',
+      H: address,
+      p: port,
+      U: username,
+      L: privilege,
+      C: this.cipher,
+      N: retrySeconds,
+      R: 2,
+    }
+    const args = [
+      ...Object.entries(options).flatMap(([flag, value]) => [`-${flag}`, String(value)]),
+      '-E',
+      '-v',
+      ...command,
+    ]
+    const run = await runChild({
+      command: ipmitool,
+      args,
+      env: { IPMI_PASSWORD: password },
+      timeoutMs: timeout,
+      signal,
+    })
+    if (run.aborted) return failed('aborted', 'the call was cancelled')
+    if (run.timedOut) return failed('timeout', 'no reply in time')
+    if (run.end.kind === 'not-started') {
+      return failed(
+        'agent-failed',
+        run.end.code === 'ENOENT' ? `${ipmitool} is missing: install the package ipmitool` : run.end.sentence,
+      )
+    }
+    if (run.end.kind === 'exited' && run.end.exitCode === 0) return { ok: true, value: run.stdout }
+    const known = FAILURES.find(([words]) => words.test(run.stderr))
+    return known === undefined
+      ? failed('agent-failed', `ipmitool failed: ${lastOutputLine(run, [password])}`)
+      : failed(known[1], known[2])
+  }
+}

@@ -1,0 +1,52 @@
+import type { DeviceOutcome, DeviceSetup, FoundDevice, SearchedNetwork } from '../../../../ports/power-device.ts'
+import { searchByUdp } from '../../udp-search.ts'
+import { failed } from '../../verified-device.ts'
+
+/**
+ * The RMCP presence ping, which needs no login, and the start of its pong. Both were tested against OpenIPMI's
+ * ipmi_sim.
+ */
+const PING = Buffer.from('0600ff06000011be80000000', 'hex')
+const PONG = Buffer.from('06000011be40', 'hex')
+const ENTITIES_AT = 20
+const HAS_IPMI = 0x80
+
+export const setup: DeviceSetup = {
+  name: 'bmc',
+  login: {
+    variable: 'BMC_PASSWORD',
+    usernameVariable: 'BMC_USERNAME',
+    secret: 'password',
+    needed: 'with-username',
+    hint: 'Name a user of the BMC with --username.',
+  },
+  async section({ address, port, username, secret, overrides }) {
+    if ((username ?? overrides.username) === undefined) return failed('credentials-refused', 'IPMI needs a login.')
+    const value = [
+      { key: 'address', value: address },
+      { key: 'port', value: port },
+      { key: 'username', value: username },
+      { key: 'password', value: secret },
+    ]
+    return { ok: true, value }
+  },
+  search: pingBmcs,
+}
+
+export function pingBmcs(
+  { bindAddress, broadcastAddress, waitMs }: Pick<SearchedNetwork, 'bindAddress' | 'broadcastAddress' | 'waitMs'>,
+  port = 623,
+): Promise<DeviceOutcome<readonly FoundDevice[]>> {
+  return searchByUdp({
+    what: 'BMCs',
+    bindAddress,
+    address: broadcastAddress,
+    waitMs,
+    questions: [{ port, datagram: PING }],
+    read(datagram, { address }): FoundDevice[] {
+      if (!datagram.subarray(3, 9).equals(PONG)) return []
+      if ((datagram[ENTITIES_AT] ?? 0) & HAS_IPMI) return [{ address, model: 'BMC', protocol: 'IPMI' }]
+      return [{ address, model: 'management controller', protocol: 'ASF', unusable: 'it does not offer IPMI' }]
+    },
+  })
+}

@@ -1,0 +1,167 @@
+import { basename } from 'node:path'
+import { durationText } from '../../../core/phrase.ts'
+import { lastOutputLine } from '../../../io/process/last-words.ts'
+import type { ChildOutcome } from '../../../io/process/run-child.ts'
+import type { DeviceError, DeviceErrorCode, OutletReading } from '../../../ports/power-device.ts'
+
+const MAX_OUTLETS = 1024
+
+/**
+ * Interprets the result of `status`: exit code 0 means ON and 2 means OFF. Programs also exit with 2 on a usage error,
+ * and a false OFF would count as verified, so this returns undefined if the output contradicts the exit code.
+ */
+export function stateOf(outcome: ChildOutcome): OutletReading['state'] | undefined {
+  if (outcome.end.kind !== 'exited' || outcome.timedOut || outcome.aborted) return undefined
+  const said = /\bstatus:\s*(on|off|unknown)\b/i.exec(outcome.stdout)?.[1]?.toLowerCase()
+  if (said === 'unknown') return [0, 2].includes(outcome.end.exitCode) ? 'unknown' : undefined
+  if (outcome.end.exitCode === 0) return said === 'off' ? undefined : 'on'
+  if (outcome.end.exitCode !== 2 || said === 'on') return undefined
+  if (said === 'off') return 'off'
+  const words = `${outcome.stdout}\n${outcome.stderr}`
+  return /usage|error|invalid|unknown|unrecognized|traceback|not found|fail/i.test(words) ? undefined : 'off'
+}
+
+/**
+ * Parses the output of `list` (`outlet,alias`) or `list-status` (`outlet,alias,ON`). It is empty if there are no
+ * outlets.
+ */
+export function outletsOf(stdout: string): OutletReading[] {
+  const readings: OutletReading[] = []
+  for (const line of stdout.split('\n').slice(0, MAX_OUTLETS)) {
+    const match = /^\s*([^,\s][^,]*),(.*?)(?:,(on|off|unknown))?\s*$/i.exec(line)
+    if (!match) continue
+    const [, outlet = '', alias = '', state = 'unknown'] = match
+    readings.push({
+      outlet: outlet.trim(),
+      state: state.toLowerCase() as OutletReading['state'],
+      ...(alias.trim() !== '' && { alias: alias.trim() }),
+    })
+  }
+  return readings
+}
+
+export type AgentRun = {
+  /** The configured name or full path of the agent. */
+  readonly agent: string
+  readonly action: string
+  readonly outcome: ChildOutcome
+  readonly secrets: readonly string[]
+  /** Whether the action switches power. Only such an action can have taken effect despite a failure. */
+  readonly switches: boolean
+}
+
+/** The exit codes of fencing.py and the ClusterLabs API. For `status`, 2 means OFF and is handled separately. */
+const BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = {
+  2: 'refused',
+  3: 'credentials-refused',
+  4: 'unreachable',
+  5: 'timeout',
+  6: 'timeout',
+  7: 'timeout',
+  8: 'agent-failed',
+  9: 'agent-failed',
+  10: 'credentials-refused',
+  11: 'credentials-refused',
+  12: 'no-such-outlet',
+}
+
+/** Most agents exit with 1 for any error, so the error is classified by their message. */
+const BY_MESSAGE: readonly { readonly says: RegExp; readonly code: DeviceErrorCode; readonly hint?: string }[] = [
+  { says: /have to set login password|correct privileges/i, code: 'credentials-refused' },
+  // The SNMP agents print Net-SNMP's error, followed by the usage hint.
+  {
+    says: /Returned \d+: .*(?:Timeout|Unknown host)/,
+    code: 'unreachable',
+    hint: 'check the address and the community: a PDU does not answer a wrong community',
+  },
+  { says: /Authentication failure|Unknown user name|Decryption error|authorizationError/, code: 'credentials-refused' },
+  {
+    says: /Reason: \(?(?:noAccess|notWritable|noSuchName|readOnly)/,
+    code: 'refused',
+    hint: 'check that the outlet exists, and that the community or user has write access',
+  },
+  { says: /Cannot run command \S*snmp(?:get|set|walk)/, code: 'agent-failed', hint: 'install the package snmp' },
+  {
+    says: /in eaton_set_device.*KeyError/s,
+    code: 'protocol-unsupported',
+    hint: 'the agent does not know this model: for an ePDU G3 or later, use the nut driver',
+  },
+  { says: /Please use '-h' for usage|^usage:|Unrecognised action/im, code: 'refused' },
+  { says: /Connection timed out|Timed out waiting to power/i, code: 'timeout' },
+  {
+    says: /Unable to connect\/login/i,
+    code: 'unreachable',
+    hint: 'the agent does not distinguish a wrong password from no connection',
+  },
+  { says: /Connection lost|Connection refused|No route to host|Network is unreachable/i, code: 'unreachable' },
+  {
+    says: /Unable to obtain correct plug status/i,
+    code: 'agent-failed',
+    hint: 'the cause may be a wrong password, a wrong outlet or no connection',
+  },
+]
+
+/** Matches option errors, which an agent reports before it contacts the device. */
+const OPTION_ERROR =
+  /^usage:|Unrecognised action|You have to (?:enter|set|use)|value you have entered|not found or not accessible/im
+
+/** Converts a failed agent run to a device error. */
+export function agentError(run: AgentRun): DeviceError {
+  const { end } = run.outcome
+  const what = `${basename(run.agent)} (${run.action})`
+  if (end.kind === 'not-started') {
+    const code = end.code === 'ABORTED' ? 'aborted' : 'agent-failed'
+    return { code, sentence: missingSentence(run.agent, end), mayHaveLanded: false }
+  }
+  const words = agentErrorLine(run.outcome, run.secrets)
+  const error = (code: DeviceErrorCode, sentence: string, mayHaveLanded = run.switches): DeviceError => {
+    return { code, sentence: words === '' ? sentence : `${sentence}: ${words}`, mayHaveLanded }
+  }
+  if (run.outcome.aborted) return error('aborted', `${what} was stopped before it finished`)
+  if (run.outcome.timedOut) {
+    return error('timeout', `${what} timed out after ${durationText(run.outcome.durationMs)}`)
+  }
+  if (end.kind !== 'exited') {
+    return error('agent-failed', `${what} was killed${end.kind === 'signalled' ? ` by ${end.signal}` : ''}`)
+  }
+  const output = `${run.outcome.stdout}\n${run.outcome.stderr}`
+  const known = BY_MESSAGE.find(({ says }) => says.test(output))
+  const code = BY_EXIT_CODE[end.exitCode] ?? known?.code ?? 'agent-failed'
+  const hint = known?.hint === undefined ? '' : ` (${known.hint})`
+  const mayHaveLanded = run.switches && !OPTION_ERROR.test(output)
+  return error(code, `${what} failed with exit code ${end.exitCode}${hint}`, mayHaveLanded)
+}
+
+function missingSentence(agent: string, end: { readonly code: string; readonly sentence: string }): string {
+  if (end.code !== 'ENOENT') return end.sentence
+  if (agent.startsWith('/')) return `${agent} or its script interpreter does not exist`
+  const own = agent.replaceAll('_', '-').replace(/^fence-/, 'fence-agents-')
+  return `${agent} is not installed: it comes with the Debian package fence-agents, in newer releases with ${own}`
+}
+
+/**
+ * Matches lines that do not explain a failure: Python warnings, the source line that follows them, and the usage hint.
+ */
+const NOISE = /DeprecationWarning|SyntaxWarning|^\s*from \w+ import |Please use '-h' for usage/
+const PREFIX = /^(?:\d{4}-\d\d-\d\d \d\d:\d\d:\d\d[,.]\d+ )?(?:(?:ERROR|WARNING|CRITICAL|INFO):\s*)?(?:root:)?\s*/
+
+/** Returns the agent's last error line, or else its last line of output, with secrets redacted. */
+function agentErrorLine(outcome: ChildOutcome, secrets: readonly string[]): string {
+  return lastOutputLine(outcome, secrets, (lines) => {
+    const relevant = lines.filter((line) => !NOISE.test(line))
+    const line = relevant.findLast((text) => /ERROR|Error:/.test(text)) ?? relevant.at(-1)
+    return line && withoutOptionValue(line).replace(PREFIX, '')
+  })
+}
+
+/**
+ * Removes the value that the agent echoes for an unknown option, because it may be a password under a mistyped name.
+ */
+function withoutOptionValue(line: string): string {
+  return line.replace(/(Ignoring unknown option '[^=']*)=.*/, "$1'")
+}
+
+/** Returns the options that the agent reported as unknown. */
+export function unknownOptions(stderr: string): string[] {
+  return [...stderr.matchAll(/Ignoring unknown option '([^=']*)/g)].map(([, name]) => name as string)
+}

@@ -1,0 +1,57 @@
+import { basename } from 'node:path'
+import { isRecord } from '../../../core/json.ts'
+import type { DeviceSetup } from '../../../ports/power-device.ts'
+import { failed } from '../verified-device.ts'
+import { FenceDevice } from './device.ts'
+import type { FenceSettings } from './driver.ts'
+import { SECRET_OPTION } from './input.ts'
+
+const SNMP_AGENT = /_snmp$|^fence_(?:emerson|ipdu|lindypdu)$/
+const SNMP_V3 = { snmp_version: '3', snmp_sec_level: 'authNoPriv', snmp_auth_prot: 'SHA' }
+
+export const setup: DeviceSetup<FenceSettings> = {
+  name: 'pdu',
+  login: {
+    variable: 'PDU_PASSWORD',
+    secret: 'password',
+    needed: 'on-demand',
+    hint: 'Set PDU_PASSWORD to the SNMP community that may write, or to the password of the user in --username.',
+  },
+  numbering: 'Outlets have the numbers that the agent lists. On APC and Eaton PDUs they count from 1.',
+  async section({ address, port, username, secret, overrides }) {
+    const { agent } = overrides
+    if (typeof agent !== 'string') {
+      return failed(
+        'not-supported',
+        'Name the agent, such as --set agent=fence_apc_snmp or --set agent=fence_eaton_snmp. ' +
+          'An agent that takes no address and login is configured by hand: see docs/power-devices.md#rack-pdus.',
+      )
+    }
+    const given = isRecord(overrides.options) ? overrides.options : {}
+    const inClear = Object.keys(given).find((key) => SECRET_OPTION.test(key) && !isRecord(given[key]))
+    if (inClear !== undefined) {
+      return failed('not-supported', `Give the option ${inClear} as { env: NAME } or { file: PATH }, not as its value.`)
+    }
+    const isSnmp = SNMP_AGENT.test(basename(agent))
+    const secretOption = isSnmp && username === undefined ? 'community' : 'password'
+    if ((secret ?? given[secretOption]) === undefined) {
+      return failed('credentials-refused', `${basename(agent)} needs a ${secretOption}.`)
+    }
+    const options = {
+      ip: address,
+      ...(port !== undefined && { ipport: port }),
+      ...(username !== undefined && { ...(isSnmp && SNMP_V3), username }),
+      [secretOption]: secret,
+    }
+    return { ok: true, value: [{ key: 'options', value: options }] }
+  },
+  /** Reads all outlets after `identify`, which omits those of a large PDU when it runs out of time. */
+  async inspect(settings) {
+    const device = new FenceDevice('pdu', settings)
+    const { signal } = new AbortController()
+    const identity = await device.identify(signal)
+    if (!identity.ok || identity.value.outlets.length === 0) return identity
+    const outlets = await device.readAll(signal)
+    return outlets.ok ? { ok: true, value: { ...identity.value, outlets: outlets.value } } : outlets
+  },
+}

@@ -1,0 +1,51 @@
+import { z } from 'zod'
+import type { HttpResponse } from '../../../io/http-client/call.ts'
+import type { DeviceOutcome } from '../../../ports/power-device.ts'
+import { httpRequest } from '../http-request.ts'
+import type { DeviceCall } from '../verified-device.ts'
+import type { HomeAssistantSettings } from './driver.ts'
+
+// The settings for Home Assistant's REST API (homeassistant/components/api/__init__.py in home-assistant/core,
+// 01fae90).
+
+export type Hub = Pick<HomeAssistantSettings, 'url' | 'token' | 'tls' | 'timeout'>
+
+export const TOKEN_REFUSED = 'it refuses the token: create a long-lived access token in your Home Assistant profile'
+
+export const entityState = z.object({
+  entity_id: z.string(),
+  state: z.string(),
+  last_changed: z.string(),
+  attributes: z.record(z.string(), z.unknown()),
+})
+
+export type EntityState = z.output<typeof entityState>
+
+/** Sends a GET request, or a POST request if `body` is given. */
+export function request(
+  { url, token, tls, timeout: timeoutMs }: Hub,
+  path: string,
+  call: DeviceCall,
+  { body, maxAnswerBytes }: { readonly body?: object; readonly maxAnswerBytes?: number } = {},
+): Promise<DeviceOutcome<HttpResponse>> {
+  const headers = { authorization: `Bearer ${token.reveal()}`, 'content-type': 'application/json' }
+  const address = `${url.replace(/\/$/, '')}/api/${path}`
+  return httpRequest(
+    { url: address, headers, tls, timeoutMs, maxAnswerBytes, body: body && JSON.stringify(body) },
+    call,
+  )
+}
+
+const WATTS_BY_UNIT = new Map<unknown, number>(Object.entries({ W: 1, kW: 1000, mW: 0.001 }))
+
+/** Returns the sensor's value in watts, or undefined if it is unavailable or does not measure power. */
+export function wattsOf(sensor: EntityState | undefined): number | undefined {
+  const factor = WATTS_BY_UNIT.get(sensor?.attributes.unit_of_measurement)
+  if (sensor === undefined || factor === undefined || !/^\d{1,9}(?:\.\d+)?$/.test(sensor.state)) return undefined
+  return Number(sensor.state) * factor
+}
+
+/** Returns the state of a switch. An `assumed_state` counts as unknown, because it only reflects the last command. */
+export function switchStateOf({ state, attributes }: EntityState): 'on' | 'off' | 'unknown' {
+  return attributes.assumed_state !== true && (state === 'on' || state === 'off') ? state : 'unknown'
+}

@@ -1,0 +1,132 @@
+import { z } from 'zod'
+import type { DeviceIdentity, DeviceOutcome, PowerDevice } from '../../../ports/power-device.ts'
+import { jsonOf } from '../http-request.ts'
+import {
+  type DeviceCall,
+  type DeviceProtocol,
+  DONE,
+  deviceText,
+  failed,
+  type SwitchCommand,
+  VerifiedDevice,
+} from '../verified-device.ts'
+import { type EntityState, entityState, request, switchStateOf, TOKEN_REFUSED, wattsOf } from './api.ts'
+import type { HomeAssistantSettings } from './driver.ts'
+
+/** Two reports are needed, because the first new value may have been sent before the command. */
+const REPORTS_THAT_CONFIRM = 2
+const MIN_LOAD_WATTS = 1
+/** The draw of a running host fluctuates. Below this value a sensor may never change, so no change is expected. */
+const MIN_RUNNING_WATTS = 10
+
+const changedStates = z.array(z.unknown())
+const registryId = z
+  .string()
+  .regex(/^\w{1,64}$/)
+  .nullable()
+
+export function createHomeAssistant(name: string, settings: HomeAssistantSettings): PowerDevice {
+  const facts = { name, driver: 'home-assistant', address: settings.url, timing: settings, readsSlowly: true }
+  return new VerifiedDevice(facts, new HomeAssistantProtocol(settings))
+}
+
+/**
+ * Controls a switch through Home Assistant, which serves cached states. `update_entity` makes it poll the device if the
+ * integration supports that, but the call succeeds even if the poll fails. For a push-only integration (MQTT), it just
+ * rewrites the old state with a new `last_reported` (`async_update_ha_state`). Only a changed value proves that the
+ * device has reported. After a command, the state is therefore unknown until the switch changes or its power sensor
+ * repeatedly reports values that agree with it.
+ */
+class HomeAssistantProtocol implements DeviceProtocol {
+  readonly #settings: HomeAssistantSettings
+  #last: EntityState | undefined
+  #watts: number | undefined
+  /**
+   * Whether this process has seen any value change. Until then, an OFF from an earlier process may still be unreported.
+   */
+  #hasSeenChange = false
+  #unconfirmed: { readonly shown: EntityState; reports: number } | undefined
+
+  constructor(settings: HomeAssistantSettings) {
+    this.#settings = settings
+  }
+
+  async look(call: DeviceCall): Promise<DeviceOutcome<DeviceIdentity>> {
+    const { entity, powerSensor } = this.#settings
+    const updated = await this.#service('homeassistant/update_entity', call)
+    const shown = updated.ok ? await this.#state(entity, call) : updated
+    if (!shown.ok) return shown
+    if (shown.value.attributes.assumed_state === true) {
+      return failed('refused', `Home Assistant only assumes the state of ${entity}, so it cannot be read back`)
+    }
+    if (shown.value.state === 'unavailable') return failed('unreachable', `${entity} is unavailable in Home Assistant`)
+    const deviceId = await this.#deviceId(call)
+    if (!deviceId.ok) return deviceId
+    // A missing sensor must not prevent an ON.
+    const measured = powerSensor === undefined ? undefined : await this.#state(powerSensor, call)
+    const sensor = measured?.ok ? measured.value : undefined
+    this.#observe(shown.value, wattsOf(sensor))
+    const reading =
+      this.#unconfirmed === undefined
+        ? { state: switchStateOf(shown.value), watts: wattsOf(sensor) }
+        : { state: 'unknown' as const }
+    const outlets = [{ outlet: '', alias: deviceText(shown.value.attributes.friendly_name), ...reading }]
+    return { ok: true, value: { deviceId: deviceId.value, model: entity, transport: 'REST API', outlets } }
+  }
+
+  async switch({ state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
+    // The service must be in the entity's domain, because it ignores other entities and still reports success.
+    const [domain] = this.#settings.entity.split('.')
+    const sent = await this.#service(`${domain}/turn_${state}`, call)
+    if (this.#last !== undefined && (sent.ok || sent.error.mayHaveLanded)) {
+      const doubt = { shown: this.#last, reports: 0 }
+      if (this.#last.state !== state) this.#unconfirmed = doubt
+      else if (state === 'on' && !this.#hasSeenChange && (this.#watts ?? 0) >= MIN_RUNNING_WATTS)
+        this.#unconfirmed ??= doubt
+    }
+    return sent.ok ? DONE : sent
+  }
+
+  /**
+   * Tracks changes by value, not by timestamp, because Home Assistant gives retained values new timestamps after a
+   * restart.
+   */
+  #observe(shown: EntityState, watts: number | undefined): void {
+    if (switchStateOf(shown) === 'unknown') return
+    const hasSwitched = this.#last !== undefined && this.#last.state !== shown.state
+    const isNewValue = watts !== undefined && this.#watts !== undefined && watts !== this.#watts
+    this.#last = shown
+    this.#watts = watts ?? this.#watts
+    this.#hasSeenChange ||= hasSwitched || isNewValue
+    const doubt = this.#unconfirmed
+    if (doubt === undefined) return
+    if (isNewValue && shown.state === (watts >= MIN_LOAD_WATTS ? 'on' : 'off')) doubt.reports += 1
+    // Without a sensor, reloading the integration is the only way for an operator to confirm the state.
+    const isReloaded = this.#watts === undefined && shown.last_changed !== doubt.shown.last_changed
+    if (hasSwitched || isReloaded || doubt.reports >= REPORTS_THAT_CONFIRM) this.#unconfirmed = undefined
+  }
+
+  async #service(name: string, call: DeviceCall): Promise<DeviceOutcome<unknown>> {
+    const body = { entity_id: this.#settings.entity }
+    return jsonOf(await request(this.#settings, `services/${name}`, call, { body }), changedStates, call, TOKEN_REFUSED)
+  }
+
+  async #state(entity: string, call: DeviceCall): Promise<DeviceOutcome<EntityState>> {
+    const answer = await request(this.#settings, `states/${entity}`, call)
+    if (answer.ok && answer.value.status === 404) return failed('no-such-outlet', `it has no entity ${entity}`)
+    return jsonOf(answer, entityState, call, TOKEN_REFUSED)
+  }
+
+  /**
+   * Returns the ID of the entity's device, or the entity ID if it has none. Only a template can read the device
+   * registry.
+   */
+  async #deviceId(call: DeviceCall): Promise<DeviceOutcome<string>> {
+    const { entity, pinDevice } = this.#settings
+    if (!pinDevice) return { ok: true, value: entity }
+    const body = { template: `{{ device_id('${entity}') | to_json }}` }
+    const refused = 'the token lacks administrator rights: use an administrator token, or set `pinDevice: false`'
+    const id = jsonOf(await request(this.#settings, 'template', call, { body }), registryId, call, refused)
+    return id.ok ? { ok: true, value: id.value ?? entity } : id
+  }
+}

@@ -1,0 +1,59 @@
+import { z } from 'zod'
+import { secret } from '../../../config/values.ts'
+import { pinning } from '../../../io/tls/pinning.ts'
+import type { PowerDriver } from '../../../ports/power-device.ts'
+import { slowestCommandMs, timingKeys } from '../timing.ts'
+
+const schema = z.strictObject({
+  url: z
+    .string()
+    .refine(
+      (text) => /^https?:\/\/[^\s@?#]+$/.test(text) && URL.canParse(text),
+      'an address such as http://192.168.1.20:8123 is expected',
+    )
+    .describe('Address of Home Assistant. It must not run on a host that it switches.'),
+  token: secret('token').describe('A long-lived access token.'),
+  entity: z
+    .string()
+    .regex(/^(?:switch|light)\.[a-z0-9_]{1,248}$/, 'one switch entity such as switch.pve1, or a light, is expected')
+    .describe(
+      'The switch, or the light if Home Assistant lists the plug as one. Each entity is a separate power device.',
+    ),
+  powerSensor: z
+    .string()
+    .regex(/^sensor\.[a-z0-9_]{1,248}$/, 'one sensor entity such as sensor.pve1_power is expected')
+    .optional()
+    .describe('The sensor that measures its power, in W, kW or mW.'),
+  pinDevice: z
+    .boolean()
+    .default(true)
+    .describe(
+      'Pin the device behind the entity, so that a reused entity ID is noticed. Needs the token of an administrator.',
+    ),
+  tls: pinning().optional(),
+  ...timingKeys('10s', '15s'),
+})
+
+export type HomeAssistantSettings = z.output<typeof schema>
+
+/** The power driver for one Home Assistant switch entity, using the REST API. */
+export const homeAssistantDriver = {
+  driver: 'home-assistant',
+  schema,
+  addressing: ({ url }) => ({ outlet: 'none', hub: URL.parse(String(url))?.hostname.replace(/^\[|\]$/g, '') }),
+  endpoint: ({ url, entity }) => `${url} ${entity}`,
+  secretInClear: ({ url }) =>
+    url.startsWith('http:')
+      ? {
+          to: new URL(url).hostname,
+          how: 'over plain HTTP',
+          remedy: 'Use an address with https, or one on this machine.',
+        }
+      : undefined,
+  slowestCommandMs,
+  create: async (name, settings) => (await import('./device.ts')).createHomeAssistant(name, settings),
+  async setup() {
+    const { setup } = await import('./setup.ts')
+    return { ...setup, hubSchema: schema.omit({ entity: true, powerSensor: true }) }
+  },
+} satisfies PowerDriver<HomeAssistantSettings>

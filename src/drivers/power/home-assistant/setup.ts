@@ -1,0 +1,72 @@
+import { z } from 'zod'
+import type { DeviceSetup, HubSwitch } from '../../../ports/power-device.ts'
+import { jsonOf, originOf } from '../http-request.ts'
+import { searchMdns } from '../mdns.ts'
+import { deviceText } from '../verified-device.ts'
+import { type EntityState, entityState, type Hub, request, switchStateOf, TOKEN_REFUSED, wattsOf } from './api.ts'
+
+const DEFAULT_PORT = 8123
+const MAX_STATES_BYTES = 32 * 1024 * 1024
+/** The suffixes that integrations append to a switch's ID to name its power sensor. */
+const SENSOR_SUFFIXES = ['power', 'current_consumption', 'active_power', 'energy_power']
+
+export const setup: DeviceSetup<Hub> = {
+  name: 'plug',
+  login: {
+    variable: 'HOME_ASSISTANT_TOKEN',
+    secret: 'token',
+    needed: 'always',
+    hint: 'Put a long-lived access token into HOME_ASSISTANT_TOKEN.',
+  },
+  section: async ({ address, port = DEFAULT_PORT, secret }) => ({
+    ok: true,
+    value: [
+      {
+        key: 'url',
+        value: address.includes('://') ? address : originOf(address, port),
+        comment: 'Home Assistant must not run on the host that it switches',
+      },
+      { key: 'token', value: secret },
+    ],
+  }),
+  async inspect(hub) {
+    const call = { signal: new AbortController().signal }
+    const answer = await request(hub, 'states', call, { maxAnswerBytes: MAX_STATES_BYTES })
+    const states = jsonOf(answer, z.array(entityState), call, TOKEN_REFUSED)
+    if (!states.ok)
+      return {
+        ok: false,
+        error: { ...states.error, sentence: `Home Assistant at ${hub.url}: ${states.error.sentence}` },
+      }
+    const byId = new Map(states.value.map((state) => [state.entity_id, state]))
+    const outlets = states.value.filter(mayBePlug).map((each) => toHubSwitch(each, byId))
+    return { ok: true, value: { deviceId: hub.url, model: 'Home Assistant', transport: 'REST API', outlets } }
+  },
+  search: (network) =>
+    searchMdns(network, '_home-assistant._tcp.local', ({ instance }) => {
+      return { model: 'Home Assistant', alias: instance, protocol: 'REST API' }
+    }),
+}
+
+/** Hue and some Zigbee integrations list plugs as lights. A light that supports colours is assumed to be a lamp. */
+function mayBePlug({ entity_id, attributes }: EntityState): boolean {
+  if (!/^light\.\w+$/.test(entity_id)) return /^switch\.\w+$/.test(entity_id)
+  return [attributes.supported_color_modes ?? []].flat().every((mode) => mode === 'onoff' || mode === 'brightness')
+}
+
+function toHubSwitch(entity: EntityState, byId: ReadonlyMap<string, EntityState>): HubSwitch {
+  const stem = entity.entity_id.replace(/^\w+/, 'sensor')
+  const sensor = SENSOR_SUFFIXES.map((suffix) => byId.get(`${stem}_${suffix}`)).find(
+    (each) => wattsOf(each) !== undefined,
+  )
+  return {
+    outlet: entity.entity_id,
+    state: switchStateOf(entity),
+    alias: deviceText(entity.attributes.friendly_name),
+    watts: wattsOf(sensor),
+    section: [
+      { key: 'entity', value: entity.entity_id },
+      { key: 'powerSensor', value: sensor?.entity_id, example: `${stem}_power` },
+    ],
+  }
+}

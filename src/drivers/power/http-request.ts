@@ -1,0 +1,56 @@
+import { isIPv6 } from 'node:net'
+import type { z } from 'zod'
+import { parseJson } from '../../core/json.ts'
+import { type HttpCall, type HttpResponse, httpCall } from '../../io/http-client/call.ts'
+import type { DeviceOutcome } from '../../ports/power-device.ts'
+import { type DeviceCall, failed } from './verified-device.ts'
+
+export function originOf(address: string, port: number, scheme: 'http' | 'https' = 'http'): string {
+  return `${scheme}://${isIPv6(address) ? `[${address}]` : address}:${port}`
+}
+
+export function basicAuthorization(username: string, password: string): string {
+  return `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`
+}
+
+/**
+ * Sends one request to a device and returns the response with any status. Only a switching call can have taken effect.
+ */
+export async function httpRequest(request: HttpCall, call: DeviceCall): Promise<DeviceOutcome<HttpResponse>> {
+  const answer = await httpCall({ ...request, ...call })
+  if (answer.ok) return { ok: true, value: answer }
+  const code = answer.code === 'tls' ? 'unreachable' : answer.code
+  return failed(code, answer.sentence, answer.mayHaveArrived && call.mayLeave !== undefined)
+}
+
+/** Returns the port that a response redirects to, or undefined if it is not a redirect to HTTPS. */
+export function httpsPortOf({ status, headers }: HttpResponse): number | undefined {
+  const target = status >= 300 && status < 400 ? URL.parse(String(headers.location)) : null
+  return target?.protocol === 'https:' ? Number(target.port || 443) : undefined
+}
+
+/**
+ * Parses a 2xx response as JSON of the given shape. `loginRefused` is the error text for a 401 or 403. The body of an
+ * error response is never quoted, because it may echo a secret from the request.
+ */
+export function jsonOf<T>(
+  answer: DeviceOutcome<HttpResponse>,
+  shape: z.ZodType<T>,
+  call: DeviceCall,
+  loginRefused: string,
+): DeviceOutcome<T> {
+  if (!answer.ok) return answer
+  const { status, text } = answer.value
+  const switches = call.mayLeave !== undefined
+  if (status === 401 || status === 403) return failed('credentials-refused', loginRefused)
+  if (status >= 502 && status <= 504) return failed('unreachable', `it is unavailable (HTTP ${status})`, switches)
+  if (status >= 300) {
+    const redirect =
+      httpsPortOf(answer.value) === undefined ? ', a redirect' : ', a redirect to HTTPS: configure that address'
+    const hint = status === 404 ? '; check the address and the driver' : status < 400 ? redirect : ''
+    return failed('refused', `it returned HTTP ${status}${hint}`, switches)
+  }
+  const parsed = shape.safeParse(parseJson(text))
+  if (parsed.success) return { ok: true, value: parsed.data }
+  return failed('malformed-answer', 'the response is not valid for this kind of device', switches)
+}

@@ -1,0 +1,122 @@
+import { z } from 'zod'
+import { parseJsonObject } from '../../../core/json.ts'
+import type { DeviceOutcome } from '../../../ports/power-device.ts'
+import { searchByUdp } from '../udp-search.ts'
+import { sanitizeText, unsupportedTypeReason } from './dialects/dialect.ts'
+import { sysinfoMessage } from './dialects/iot.ts'
+import { COMPATIBILITY_HINT } from './transports/exchange.ts'
+import { xorDecrypt, xorEncrypt } from './transports/legacy/cipher.ts'
+import { DISCOVERY_PORT_V2, PROBE_V2 } from './wake.ts'
+
+const HEADER_BYTES_V2 = 16
+
+export type BroadcastOptions = {
+  /** The source address, which also selects the interface. */
+  readonly bindAddress?: string | undefined
+  /** The destination, which is a broadcast address or the address of one device. */
+  readonly broadcastAddress: string
+  /** The UDP port of the legacy discovery protocol. */
+  readonly port?: number
+  /** The UDP port of the newer discovery protocol, which KLAP-only devices respond to. */
+  readonly portV2?: number
+  readonly waitMs: number
+  readonly signal?: AbortSignal
+}
+
+export type FoundKasa = {
+  readonly address: string
+  readonly model: string
+  /**
+   * Only legacy discovery reports the alias and device ID. The `device_id` of the newer protocol is an unrelated hash.
+   */
+  readonly alias?: string
+  readonly deviceId?: string
+  readonly via: 'legacy' | 'v2'
+  /** The HTTP port that the newer discovery protocol reports. */
+  readonly port?: number
+  /** The encryption scheme that the newer discovery protocol reports, such as `KLAP`. */
+  readonly protocol?: string
+  /** The reason why the device cannot be used as a power device. */
+  readonly unusable?: string
+}
+
+const text = z.string().transform(sanitizeText).optional().catch(undefined)
+
+const sysinfo = z.looseObject({ model: z.string(), deviceId: text, alias: text, type: text, mic_type: text })
+
+const legacyAnswer = z.looseObject({
+  // Cameras nest the system information one level deeper.
+  system: z.looseObject({ get_sysinfo: sysinfo.or(z.object({ system: sysinfo }).transform(({ system }) => system)) }),
+})
+
+const scheme = z.looseObject({
+  http_port: z.int().min(1).max(65_535).optional().catch(undefined),
+  encrypt_type: text,
+  is_support_https: z.unknown().optional(),
+})
+
+const answerV2 = z.looseObject({
+  result: z.looseObject({ device_type: z.string(), device_model: text, mgt_encrypt_schm: scheme.catch({}) }),
+})
+
+/** Parses a legacy discovery response, which is an obfuscated get_sysinfo. Returns undefined for any other datagram. */
+export function readLegacyAnswer(datagram: Uint8Array, address: string): FoundKasa | undefined {
+  const info = legacyAnswer.safeParse(parseJsonObject(xorDecrypt(datagram))).data?.system.get_sysinfo
+  if (info === undefined) return undefined
+  const type = info.mic_type ?? info.type
+  const unusable = type === undefined ? undefined : unsupportedTypeReason(type)
+  return {
+    address,
+    model: sanitizeText(info.model),
+    alias: info.alias || undefined,
+    deviceId: info.deviceId,
+    via: 'legacy',
+    unusable,
+  }
+}
+
+/**
+ * Parses a newer discovery response, which every kind of TP-Link device sends. Returns undefined for any other
+ * datagram.
+ */
+export function readAnswerV2(datagram: Buffer, address: string): FoundKasa | undefined {
+  const result = answerV2.safeParse(parseJsonObject(datagram.subarray(HEADER_BYTES_V2).toString('utf8'))).data?.result
+  if (result === undefined) return undefined
+  const { device_type: type, device_model: model = 'unknown model', mgt_encrypt_schm: offered } = result
+  const unusable = unsupportedTypeReason(type) ?? unsupportedProtocolReason(offered)
+  return { address, model, via: 'v2', port: offered.http_port, protocol: offered.encrypt_type, unusable }
+}
+
+function unsupportedProtocolReason({
+  encrypt_type: protocol,
+  is_support_https: https,
+}: z.output<typeof scheme>): string | undefined {
+  if (protocol === undefined || (https !== true && ['KLAP', 'AES', 'TPAP'].includes(protocol))) return undefined
+  return `its protocol (${protocol}${https === true ? ' over TLS' : ''}) is not supported: ${COMPATIBILITY_HINT}`
+}
+
+/** Merges two responses from one device. The legacy response has more detail and takes precedence. */
+function merge(before: FoundKasa | undefined, now: FoundKasa): FoundKasa {
+  return now.via === 'legacy' ? { ...before, ...now } : { ...now, ...before }
+}
+
+/**
+ * Searches the local network with both discovery protocols and returns the Kasa devices that respond within `waitMs`.
+ * Each address is listed once.
+ */
+export function broadcastDiscover(options: BroadcastOptions): Promise<DeviceOutcome<readonly FoundKasa[]>> {
+  const { broadcastAddress: address, port = 9999, portV2 = DISCOVERY_PORT_V2 } = options
+  return searchByUdp<FoundKasa>({
+    ...options,
+    what: 'Kasa devices',
+    address,
+    questions: [
+      { port, datagram: xorEncrypt(sysinfoMessage().text) },
+      { port: portV2, datagram: PROBE_V2 },
+    ],
+    read(datagram, from, before) {
+      const device = (from.port === portV2 ? readAnswerV2 : readLegacyAnswer)(datagram, from.address)
+      return device === undefined ? [] : [merge(before, device)]
+    },
+  })
+}

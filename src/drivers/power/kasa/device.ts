@@ -1,0 +1,323 @@
+import assert from 'node:assert/strict'
+import { durationText } from '../../../core/phrase.ts'
+import {
+  type DeviceIdentity,
+  type DeviceOutcome,
+  OFF_SEND_DEADLINE_MS,
+  type OutletReading,
+  type PowerDevice,
+} from '../../../ports/power-device.ts'
+import { BACKOFF_AFTER_TIMEOUT_MS, callBudgetMs, MAX_TRIES } from './budget.ts'
+import { armTimer, type Countdown, disarmTimer, keepTimer } from './device-timer.ts'
+import { failed, type Outlet, type Result, type Sysinfo } from './dialects/dialect.ts'
+import type { KasaSettings } from './driver.ts'
+import { RequestQueue } from './query.ts'
+import { DeviceReader, type DeviceSnapshot, readingOf } from './reader.ts'
+import { type KasaRuntime, realRuntime } from './runtime.ts'
+import { Account } from './transports/account.ts'
+import { aesHandshake } from './transports/aes.ts'
+import { TransportDetector } from './transports/detect.ts'
+import { alwaysSend, type SendGuard, type Transport } from './transports/exchange.ts'
+import { klapHandshake } from './transports/klap/session.ts'
+import { XorTransport } from './transports/legacy/transport.ts'
+import { SessionTransport } from './transports/session.ts'
+import { tpapHandshake } from './transports/tpap/session.ts'
+import { wake } from './wake.ts'
+
+/** For this long, an OFF may use the child ID from the last reading, so that it can be sent immediately. */
+const SNAPSHOT_MAX_AGE_MS = 60_000
+
+function transportsOf(settings: KasaSettings, runtime: KasaRuntime): Transport[] {
+  const { address, port, transport, timeout: timeoutMs } = settings
+  const link = { endpoint: { address, port, timeoutMs }, account: new Account(settings), runtime }
+  return [
+    new SessionTransport('klap', klapHandshake(link), runtime),
+    new SessionTransport('tpap', tpapHandshake(link), runtime),
+    new SessionTransport('aes', aesHandshake(link, { mayRevealPassword: transport === 'aes' }), runtime),
+    new XorTransport({ address, port: settings.legacyPort, timeoutMs }),
+  ].filter(({ kind }) => transport === 'auto' || transport === kind)
+}
+
+type FoundOutlet = { readonly info: DeviceSnapshot; readonly outlet: Outlet }
+
+/** Finds an outlet by its zero-based number. Aliases are not used, because a user could change one by accident. */
+function findOutlet(info: Sysinfo, outlet: string): Result<Outlet> {
+  const found = info.outlets.find((candidate) => candidate.outlet === outlet)
+  if (found !== undefined) return { ok: true, value: found }
+  const last = info.outlets.length - 1
+  const has = last === 0 ? 'only outlet 0' : `outlets 0 to ${last}`
+  return failed('no-such-outlet', `it has no such outlet: the ${info.model} has ${has}`, false)
+}
+
+/**
+ * A Kasa or Tapo strip or plug. Between calls it keeps its session, the last working transport and the last reading.
+ */
+export class KasaDevice implements PowerDevice {
+  readonly name: string
+  readonly driver = 'kasa'
+  readonly listsAll = true
+  readonly #settings: KasaSettings
+  readonly #runtime: KasaRuntime
+  readonly #queue: RequestQueue
+  readonly #closing = new AbortController()
+  readonly #reader: DeviceReader
+  /** The timers that were armed but have not been confirmed as running since their outlet was turned off. */
+  readonly #armed = new Map<string, { readonly deviceId: string; readonly dueMonoMs: number }>()
+  /**
+   * The device ID from the last `identify`, which the core has checked against its pin. No other device is switched.
+   */
+  #deviceId: string | undefined
+  #snapshot: { readonly info: DeviceSnapshot; readonly atMonoMs: number } | undefined
+
+  constructor(name: string, settings: KasaSettings, runtime: KasaRuntime = realRuntime) {
+    this.name = name
+    this.#settings = settings
+    this.#runtime = runtime
+    this.#queue = new RequestQueue(new TransportDetector(transportsOf(settings, runtime)), runtime, () =>
+      wake(settings.address),
+    )
+    this.#reader = new DeviceReader(this.#queue)
+  }
+
+  identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
+    return this.#call('identifying it', signal, async (within) => {
+      const seen = await this.#readSnapshot(within)
+      if (!seen.ok) return seen
+      await this.#queue.makeReady(within)
+      const info = seen.value
+      this.#deviceId = info.deviceId
+      const identity: DeviceIdentity = {
+        deviceId: info.deviceId,
+        model: info.model,
+        firmware: info.firmware,
+        transport: info.via,
+        outlets: info.outlets.map((outlet) => readingOf(outlet)),
+      }
+      return { ok: true, value: identity }
+    })
+  }
+
+  readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
+    return this.#call('reading its outlets', signal, async (within) => {
+      const seen = await this.#readSnapshot(within)
+      if (!seen.ok) return seen
+      const readings = await this.#reader.meter(seen.value, seen.value.outlets, within)
+      return signal.aborted ? failed('aborted', 'the call was cancelled', false) : { ok: true, value: readings }
+    })
+  }
+
+  read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
+    return this.#call(`reading outlet ${outlet}`, signal, async (within) => {
+      const found = await this.#find(outlet, within)
+      if (!found.ok) return found
+      await this.#keepTimer(found.value, within)
+      const [reading] = await this.#reader.meter(found.value.info, [found.value.outlet], within)
+      return signal.aborted
+        ? failed('aborted', 'the call was cancelled', false)
+        : { ok: true, value: reading as OutletReading }
+    })
+  }
+
+  turnOff(outlet: string, signal: AbortSignal, withinMs = OFF_SEND_DEADLINE_MS): Promise<DeviceOutcome<OutletReading>> {
+    return this.#call(`turning outlet ${outlet} off`, signal, async (within) => {
+      const switched = await this.#switchOff(outlet, withinMs, within)
+      return switched.ok ? this.#readBack(outlet, within) : switched
+    })
+  }
+
+  turnOn(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
+    this.#armed.delete(outlet)
+    return this.#call(`turning outlet ${outlet} on`, signal, async (within) => {
+      const switched = await this.#switch(outlet, 'on', within)
+      return switched.ok ? this.#readBack(outlet, within) : switched
+    })
+  }
+
+  arm(outlet: string, seconds: number, signal: AbortSignal): Promise<DeviceOutcome<void>> {
+    assert(Number.isInteger(seconds) && seconds > 0, 'a device-side timer runs for whole seconds')
+    return this.#call(`arming the timer of outlet ${outlet}`, signal, async (within) => {
+      const found = await this.#find(outlet, within)
+      if (!found.ok) return found
+      const armed = await armTimer(this.#countdown(found.value), seconds, within)
+      const dueMonoMs = this.#runtime.monoMs() + seconds * 1000
+      if (armed.ok) this.#armed.set(outlet, { deviceId: found.value.info.deviceId, dueMonoMs })
+      // The OFF follows next, so the session is prepared now.
+      await this.#queue.makeReady(within)
+      return armed.ok ? { ok: true, value: undefined } : armed
+    })
+  }
+
+  disarm(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<void>> {
+    this.#armed.delete(outlet)
+    return this.#call(`disarming the timer of outlet ${outlet}`, signal, async (within) => {
+      const found = await this.#find(outlet, within)
+      if (!found.ok) return found
+      const disarmed = await disarmTimer(this.#countdown(found.value), within)
+      return disarmed.ok ? { ok: true, value: undefined } : disarmed
+    })
+  }
+
+  /** Aborts all calls that are in flight. */
+  async close(): Promise<void> {
+    this.#closing.abort()
+    this.#queue.forget()
+  }
+
+  /** Runs one call within its time budget, and adds the device and the operation to the message of any failure. */
+  async #call<T>(
+    deed: string,
+    signal: AbortSignal,
+    work: (within: AbortSignal) => Promise<Result<T>>,
+  ): Promise<DeviceOutcome<T>> {
+    const budgetMs = callBudgetMs(this.#settings)
+    const deadline = startDeadline(budgetMs, [signal, this.#closing.signal])
+    const result = await work(deadline.signal).finally(() => deadline.end())
+    if (result.ok) return result
+    const { code, what, mayHaveLanded } = result
+    const late = code === 'aborted' && deadline.expired()
+    const words = late ? `no result within ${durationText(budgetMs)}` : what
+    const sentence = `${this.name} (kasa at ${this.#settings.address}), ${deed}: ${words}`
+    return { ok: false, error: { code: late ? 'timeout' : code, sentence, mayHaveLanded } }
+  }
+
+  async #readSnapshot(signal: AbortSignal): Promise<Result<DeviceSnapshot>> {
+    const seen = await this.#reader.look(signal)
+    if (seen.ok) this.#snapshot = { info: seen.value, atMonoMs: this.#runtime.monoMs() }
+    return seen
+  }
+
+  async #find(outlet: string, signal: AbortSignal): Promise<Result<FoundOutlet>> {
+    const seen = await this.#readSnapshot(signal)
+    if (!seen.ok) return seen
+    this.#deviceId ??= seen.value.deviceId
+    if (seen.value.deviceId !== this.#deviceId) {
+      return failed('identity-mismatch', `device ${seen.value.deviceId} responded instead of ${this.#deviceId}`)
+    }
+    const found = findOutlet(seen.value, outlet)
+    return found.ok ? { ok: true, value: { info: seen.value, outlet: found.value } } : found
+  }
+
+  #countdown({ info, outlet }: FoundOutlet): Countdown {
+    return { line: this.#queue, timers: info.dialect.timers, target: outlet.target }
+  }
+
+  /**
+   * Rearms an outlet's timer if the OFF cancelled it. This is best effort and delays the caller by at most one timeout.
+   */
+  async #keepTimer(found: FoundOutlet, signal: AbortSignal): Promise<void> {
+    const { outlet, state } = found.outlet
+    const armed = this.#armed.get(outlet)
+    if (state !== 'off' || armed?.deviceId !== found.info.deviceId) return
+    const seconds = Math.ceil((armed.dueMonoMs - this.#runtime.monoMs()) / 1000)
+    if (seconds <= 0) return
+    const deadline = startDeadline(this.#settings.timeout, [signal])
+    const kept = await keepTimer(this.#countdown(found), seconds, deadline.signal).finally(() => deadline.end())
+    if (kept.ok) this.#armed.delete(outlet)
+  }
+
+  async #readBack(outlet: string, signal: AbortSignal): Promise<Result<OutletReading>> {
+    const after = await this.#find(outlet, signal)
+    if (!after.ok) return failed(after.code, `it acknowledged, but reading back failed: ${after.what}`, true)
+    await this.#keepTimer(after.value, signal)
+    // The meter is not read, because it lags behind the relay and would delay the result.
+    return { ok: true, value: readingOf(after.value.outlet) }
+  }
+
+  /**
+   * Sends an OFF only within `withinMs`. If there is no response by then, the connection is reset to discard the
+   * request.
+   */
+  async #switchOff(outlet: string, withinMs: number, signal: AbortSignal): Promise<Result<unknown>> {
+    const endMonoMs = this.#runtime.monoMs() + withinMs
+    const deadline = startDeadline(withinMs, [signal])
+    // The clock is checked too, because a process that was suspended can resume before its timers fire.
+    const mayLeave = () => this.#runtime.monoMs() < endMonoMs
+    const seen = this.#recentSnapshot()
+    const switched = await this.#switch(outlet, 'off', deadline.signal, mayLeave, seen).finally(() => deadline.end())
+    if (switched.ok || switched.code !== 'aborted' || !deadline.expired()) return switched
+    const within = durationText(withinMs)
+    const what = switched.mayHaveLanded
+      ? `no response to the OFF within ${within}`
+      : `the OFF could not be sent within ${within}, and will not be sent later: nothing was switched`
+    return { ...switched, code: 'timeout', what }
+  }
+
+  #recentSnapshot(): DeviceSnapshot | undefined {
+    const seen = this.#snapshot
+    return seen !== undefined && this.#runtime.monoMs() - seen.atMonoMs < SNAPSHOT_MAX_AGE_MS ? seen.info : undefined
+  }
+
+  /**
+   * Sends a switch command. A command to a plug contains no ID, so the device is identified before each attempt.
+   * Otherwise a strip that took over the address would switch all its outlets. Retries to a plug start with a
+   * handshake, for firmware that drops the session after each request. A strip's child ID may come from an earlier
+   * reading (`seen`), because any other device would reject it.
+   */
+  async #switch(
+    outlet: string,
+    state: 'on' | 'off',
+    signal: AbortSignal,
+    mayLeave: SendGuard = alwaysSend,
+    seen?: DeviceSnapshot,
+  ): Promise<Result<unknown>> {
+    let mayHaveLanded = false
+    const known = seen === undefined ? undefined : findOutlet(seen, outlet)
+    if (
+      seen !== undefined &&
+      seen.deviceId === this.#deviceId &&
+      known?.ok === true &&
+      known.value.target.kind === 'child'
+    ) {
+      const sent = await this.#queue.ask(seen.dialect.relay(known.value.target, state), signal, MAX_TRIES, mayLeave)
+      if (sent.ok) return sent
+      if (sent.code !== 'no-such-outlet' && sent.otherDialect !== true) return sent
+      mayHaveLanded = sent.mayHaveLanded
+    }
+    for (let attempt = 1; ; attempt += 1) {
+      const found = await this.#find(outlet, signal)
+      if (!found.ok) return { ...found, mayHaveLanded }
+      const { target } = found.value.outlet
+      const message = found.value.info.dialect.relay(target, state)
+      if (target.kind === 'plug' && attempt > 1) this.#queue.forget()
+      const sent = await (target.kind === 'plug'
+        ? this.#queue.askOnce(message, signal, mayLeave)
+        : this.#queue.ask(message, signal, MAX_TRIES, mayLeave))
+      if (sent.ok) return sent
+      mayHaveLanded ||= sent.mayHaveLanded
+      const final = target.kind === 'child' || sent.errorCode !== undefined || sent.code === 'aborted'
+      if (final || attempt >= MAX_TRIES) return { ...sent, mayHaveLanded }
+      await this.#runtime.sleep(BACKOFF_AFTER_TIMEOUT_MS, signal)
+    }
+  }
+}
+
+/** The abort signal of one call. It fires when any source signal aborts or the call times out. */
+export type Deadline = {
+  readonly signal: AbortSignal
+  /** Reports whether the timeout expired before any source signal aborted. */
+  expired(): boolean
+  /** Releases the timer and the listeners. */
+  end(): void
+}
+
+function startDeadline(ms: number, sources: readonly AbortSignal[]): Deadline {
+  const controller = new AbortController()
+  let expired = false
+  const onAbort = () => controller.abort()
+  const timer = setTimeout(() => {
+    expired = !controller.signal.aborted
+    controller.abort()
+  }, ms)
+  for (const source of sources) {
+    if (source.aborted) controller.abort()
+    else source.addEventListener('abort', onAbort, { once: true })
+  }
+  return {
+    signal: controller.signal,
+    expired: () => expired,
+    end: () => {
+      clearTimeout(timer)
+      for (const source of sources) source.removeEventListener('abort', onAbort)
+    },
+  }
+}

@@ -1,0 +1,112 @@
+import type { DeviceErrorCode, OutletReading } from '../../../../ports/power-device.ts'
+
+export type JsonObject = Readonly<Record<string, unknown>>
+
+/** One outlet of a strip. The type makes it impossible to address no child or several children. */
+export type ChildTarget = { readonly kind: 'child'; readonly childId: string }
+
+/** The target of a command. `plug` is a device that reported a single relay and no children. */
+export type Target = ChildTarget | { readonly kind: 'plug' }
+
+/** A parsed reply. `refused` is an error from the device, and `busy` is an error that a new session may avoid. */
+export type ParsedReply =
+  | { readonly kind: 'answer'; readonly value: JsonObject }
+  | { readonly kind: 'refused'; readonly code: DeviceErrorCode; readonly errorCode: number; readonly words: string }
+  | { readonly kind: 'busy'; readonly errorCode: number }
+  | { readonly kind: 'malformed'; readonly odd: string; readonly otherDialect?: boolean }
+
+/** A request to the device, with the parser for its reply. */
+export type Message = {
+  readonly text: string
+  /** Whether the request changes the device's state, so that a lost reply leaves the outcome unknown. */
+  readonly changes: boolean
+  read(reply: JsonObject): ParsedReply
+}
+
+export type QueryFailure = {
+  readonly ok: false
+  readonly code: DeviceErrorCode
+  /** The description of the failure, without a trailing full stop. */
+  readonly what: string
+  readonly mayHaveLanded: boolean
+  /** The error code that the device returned, if any. */
+  readonly errorCode?: number
+  /** Whether the device replied in the other dialect, which means that it did not understand the request. */
+  readonly otherDialect?: boolean
+}
+
+export type Result<T> = { readonly ok: true; readonly value: T } | QueryFailure
+
+export const failed = (code: DeviceErrorCode, what: string, mayHaveLanded = false): QueryFailure => ({
+  ok: false,
+  code,
+  what,
+  mayHaveLanded,
+})
+
+/** An outlet as the device reports it, with the target for commands to it. */
+export type Outlet = {
+  readonly outlet: string
+  readonly state: OutletReading['state']
+  readonly alias?: string
+  readonly faults?: OutletReading['faults']
+  readonly target: Target
+}
+
+export type Sysinfo = {
+  readonly deviceId: string
+  readonly model: string
+  readonly firmware?: string
+  readonly alias?: string
+  /** Whether the device has an energy meter. It is assumed to have one if it does not list its features. */
+  readonly metered: boolean
+  readonly outlets: readonly Outlet[]
+}
+
+export type SendRequestFn = (message: Message) => Promise<Result<JsonObject>>
+
+export type Meter = { message(target: Target): Message; watts(answer: JsonObject): number | undefined }
+
+/** The JSON protocol of a family of devices, independent of the transport. */
+export type Dialect = {
+  /** Returns the request for the device's description. */
+  greeting(): Message
+  /** Parses the device's description and requests any details that it lacks. */
+  describe(answer: JsonObject, ask: SendRequestFn): Promise<Result<Sysinfo>>
+  relay(target: Target, state: 'on' | 'off'): Message
+  /** The methods for reading watts, starting with the most precise. */
+  readonly meters: readonly Meter[]
+  readonly timers: {
+    clear(target: Target): Message
+    /** Returns the request for a rule that turns the outlet on after `seconds`. An outlet holds one rule. */
+    add(target: Target, seconds: number): Message
+    list(target: Target): Message
+    /** Reports whether the list has an active rule that turns the outlet on, or undefined if that is unclear. */
+    turnsOn(list: JsonObject): boolean | undefined
+    /** The error codes of `add` that may mean that a rule already exists. */
+    readonly fullCodes: readonly number[]
+  }
+}
+
+/** Returns why a device of this type (such as `SMART.TAPOBULB`) cannot power a host, or undefined if it can. */
+export function unsupportedTypeReason(type: string): string | undefined {
+  if (/PLUG|SWITCH/i.test(type)) return undefined
+  const kind = /bulb|camera|hub|doorbell|chime/.exec(type.toLowerCase())?.[0] ?? `device of type ${sanitizeText(type)}`
+  return `it is a ${kind}, not a plug or a power strip`
+}
+
+export const wattsOf = (value: unknown, unitsPerWatt: number): number | undefined =>
+  typeof value === 'number' && Number.isFinite(value) && value >= 0 ? value / unitsPerWatt : undefined
+
+const MAX_TEXT_CHARACTERS = 64
+
+/** Sanitizes text from the network for terminals and logs: one line of limited length without control characters. */
+export function sanitizeText(text: string): string {
+  const line = text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, ' ').trim()
+  return [...line].slice(0, MAX_TEXT_CHARACTERS).join('')
+}
+
+export const aliasField = (alias: string | undefined): { alias?: string } => {
+  const tamed = alias === undefined ? '' : sanitizeText(alias)
+  return tamed === '' ? {} : { alias: tamed }
+}

@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict'
+import { z } from 'zod'
+import type { OutletReading } from '../../../../ports/power-device.ts'
+import { aliasField, type ChildTarget, type Outlet, type Sysinfo, sanitizeText } from './dialect.ts'
+
+export type ParsedSysinfo =
+  | { readonly ok: true; readonly value: Sysinfo }
+  | { readonly ok: false; readonly odd: string }
+
+const CHILD_ID = /^[0-9A-Za-z_-]+$/
+
+/**
+ * Returns the target with a child's full ID, which is usually the device ID followed by two digits. Firmware 1.1.2 has
+ * been seen to report only the two digits, in which case the device ID is prepended.
+ */
+export function childTarget(deviceId: string, id: string): ChildTarget {
+  assert.match(id, CHILD_ID)
+  return { kind: 'child', childId: id.length <= 2 ? `${deviceId}${id.padStart(2, '0')}` : id }
+}
+
+const isChildId = (id: string): boolean => CHILD_ID.test(id)
+
+/** These models are never treated as plugs, because a command without a context may switch all their outlets. */
+const STRIP_MODEL = /^(?:HS107|HS300|KP200|KP303|KP400|EP40)/i
+
+const text = z.string().optional().catch(undefined)
+
+const shape = z.looseObject({
+  deviceId: z.string().regex(/^[0-9A-Za-z_-]{1,128}$/),
+  model: text,
+  hw_ver: text,
+  sw_ver: text,
+  alias: text,
+  feature: text,
+  child_num: z.number().optional().catch(undefined),
+  children: z.array(z.looseObject({ id: z.string(), alias: text, state: z.unknown().optional() })).optional(),
+  relay_state: z.unknown().optional(),
+})
+
+type Shape = z.infer<typeof shape>
+
+const stateOf = (value: unknown): OutletReading['state'] => (value === 1 ? 'on' : value === 0 ? 'off' : 'unknown')
+
+/**
+ * Parses the reply to `system.get_sysinfo`. It is strict about the fields that commands rely on (the device ID and a
+ * complete list of distinct children) and lenient about the rest. Outlets are numbered from 0.
+ */
+export function parseSysinfo(answer: unknown): ParsedSysinfo {
+  const parsed = shape.safeParse(answer)
+  if (!parsed.success) {
+    const path = parsed.error.issues[0]?.path.join('.') ?? ''
+    return { ok: false, odd: `its get_sysinfo has no usable ${path === '' ? 'content' : path}` }
+  }
+  const info = parsed.data
+  const outlets = (info.children?.length ?? 0) > 0 ? stripOutlets(info) : plugOutlet(info)
+  if (typeof outlets === 'string') return { ok: false, odd: outlets }
+  const firmware = [info.hw_ver, info.sw_ver].filter((part) => part !== undefined).join(' / ')
+  const value: Sysinfo = {
+    deviceId: info.deviceId,
+    model: sanitizeText(info.model ?? '') || 'unknown model',
+    ...(firmware === '' ? {} : { firmware: sanitizeText(firmware) }),
+    ...aliasField(info.alias),
+    metered: info.feature === undefined || info.feature.split(':').includes('ENE'),
+    outlets,
+  }
+  return { ok: true, value }
+}
+
+function stripOutlets(info: Shape): Outlet[] | string {
+  const children = info.children ?? []
+  if (info.child_num !== undefined && info.child_num !== children.length) {
+    return `its get_sysinfo announces ${info.child_num} children and lists ${children.length}`
+  }
+  if (!children.every(({ id }) => isChildId(id))) return 'its get_sysinfo lists a child without a usable id'
+  const addressed = children.map((child) => ({ child, target: childTarget(info.deviceId, child.id) }))
+  if (new Set(addressed.map(({ target }) => target.childId)).size !== children.length) {
+    return 'its get_sysinfo lists a child twice'
+  }
+  return inSlotOrder(addressed).map(({ child, target }, index) => ({
+    outlet: String(index),
+    state: stateOf(child.state),
+    ...aliasField(child.alias),
+    target,
+  }))
+}
+
+/** Sorts children by the socket number at the end of their IDs, if all have one, because the list order may vary. */
+function inSlotOrder<T extends { readonly target: { readonly childId: string } }>(
+  children: readonly T[],
+): readonly T[] {
+  const bySlot = new Map(children.map((child) => [child.target.childId.slice(-2), child]))
+  const ordered = children.map((_, slot) => bySlot.get(String(slot).padStart(2, '0')))
+  return ordered.every((child) => child !== undefined) ? ordered : children
+}
+
+function plugOutlet(info: Shape): Outlet[] | string {
+  const { model = '', child_num: childNum = 0 } = info
+  if (childNum > 0 || STRIP_MODEL.test(model)) return 'its get_sysinfo omits the outlets of the strip'
+  if (info.relay_state === undefined) return 'its get_sysinfo has neither children nor a relay_state'
+  return [{ outlet: '0', state: stateOf(info.relay_state), ...aliasField(info.alias), target: { kind: 'plug' } }]
+}

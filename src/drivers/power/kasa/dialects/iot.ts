@@ -1,0 +1,121 @@
+import assert from 'node:assert/strict'
+import { z } from 'zod'
+import type { DeviceErrorCode } from '../../../../ports/power-device.ts'
+import {
+  type Dialect,
+  failed,
+  type JsonObject,
+  type Message,
+  type ParsedReply,
+  sanitizeText,
+  type Target,
+  unsupportedTypeReason,
+  wattsOf,
+} from './dialect.ts'
+import { parseSysinfo } from './iot-sysinfo.ts'
+
+/** These codes mean `module not support`, `member not support` and `entry not exist` (an unknown child). */
+const CODE_OF: Readonly<Record<number, DeviceErrorCode>> = {
+  [-1]: 'not-supported',
+  [-2]: 'not-supported',
+  [-14]: 'no-such-outlet',
+}
+
+function message(
+  target: Target | 'device',
+  module: 'system' | 'emeter' | 'count_down',
+  method: string,
+  parameters: object,
+  changes: boolean,
+): Message {
+  const body = { [module]: { [method]: parameters } }
+  // Each command addresses one child. Given several, hardware 2.0 switches only the first and reports success.
+  const addressed = typeof target === 'object' && target.kind === 'child'
+  const whole = addressed ? { context: { child_ids: [target.childId] }, ...body } : body
+  return { text: JSON.stringify(whole), changes, read: (reply) => parseReply({ module, method, changes }, reply) }
+}
+
+export const sysinfoMessage = (): Message => message('device', 'system', 'get_sysinfo', {}, false)
+
+/**
+ * Builds a switch command. A strip may switch every outlet if the context is missing, so the context is omitted only
+ * for a device that is known to have no children.
+ */
+export function relayMessage(target: Target, state: 'on' | 'off'): Message {
+  const built = message(target, 'system', 'set_relay_state', { state: state === 'on' ? 1 : 0 }, true)
+  assert(target.kind === 'plug' || built.text.startsWith(`{"context":{"child_ids":["${target.childId}"]}`))
+  return built
+}
+
+export const meterMessage = (target: Target): Message => message(target, 'emeter', 'get_realtime', {}, false)
+
+export const addTimerMessage = (target: Target, seconds: number): Message =>
+  message(target, 'count_down', 'add_rule', { enable: 1, delay: seconds, act: 1, name: 'restore' }, true)
+
+const record = z.record(z.string(), z.unknown())
+const failing = z.looseObject({
+  err_code: z.number().refine((code) => code !== 0),
+  err_msg: z.unknown().optional(),
+})
+
+/** Extracts the method's result from a reply, or the nearest error that encloses it. */
+function parseReply(message: { module: string; method: string; changes: boolean }, reply: JsonObject): ParsedReply {
+  const module = record.safeParse(reply[message.module]).data
+  const method = record.safeParse(module?.[message.method]).data
+  for (const level of [method, module, reply]) {
+    const error = failing.safeParse(level).data
+    if (error !== undefined) {
+      const words = typeof error.err_msg === 'string' ? sanitizeText(error.err_msg) : ''
+      return { kind: 'refused', code: CODE_OF[error.err_code] ?? 'refused', errorCode: error.err_code, words }
+    }
+  }
+  if (method === undefined) {
+    return {
+      kind: 'malformed',
+      odd: `its reply has no result for ${message.module}.${message.method}`,
+      otherDialect: 'error_code' in reply,
+    }
+  }
+  if (message.changes && method.err_code !== 0) {
+    return { kind: 'malformed', odd: `its reply to ${message.module}.${message.method} has no err_code` }
+  }
+  return { kind: 'answer', value: method }
+}
+
+/**
+ * Returns the watts in a reply to `emeter.get_realtime`. Newer firmware reports milliwatts, and older firmware watts.
+ */
+export function parseWatts(answer: JsonObject): number | undefined {
+  return wattsOf(answer.power_mw, 1000) ?? wattsOf(answer.power, 1)
+}
+
+const rules = z.looseObject({
+  rule_list: z.array(z.looseObject({ enable: z.number().optional(), act: z.number().optional() })),
+})
+
+/** Reports whether a reply to `count_down.get_rules` has an active turn-on rule, or undefined if that is unclear. */
+export function holdsTurnOnRule(answer: JsonObject): boolean | undefined {
+  const list = rules.safeParse(answer).data?.rule_list
+  return list?.some((rule) => rule.enable !== 0 && rule.act === 1)
+}
+
+/** The dialect of the original Kasa devices, such as the HS300. */
+export const iot: Dialect = {
+  greeting: sysinfoMessage,
+  async describe(answer) {
+    const parsed = parseSysinfo(answer)
+    if (parsed.ok) return parsed
+    const type = answer.mic_type ?? answer.type
+    const why = typeof type === 'string' ? unsupportedTypeReason(type) : undefined
+    return why === undefined ? failed('malformed-answer', parsed.odd) : failed('not-supported', why)
+  },
+  relay: relayMessage,
+  meters: [{ message: meterMessage, watts: parseWatts }],
+  timers: {
+    clear: (target) => message(target, 'count_down', 'delete_all_rules', {}, true),
+    add: addTimerMessage,
+    list: (target) => message(target, 'count_down', 'get_rules', {}, false),
+    turnsOn: holdsTurnOnRule,
+    fullCodes: [-10],
+  },
+}

@@ -1,0 +1,190 @@
+import { randomBytes } from 'node:crypto'
+import { z } from 'zod'
+import { isRecord } from '../../../../core/json.ts'
+import { reportedFaults } from '../../../../ports/power-device.ts'
+import {
+  aliasField,
+  type Dialect,
+  failed,
+  type JsonObject,
+  type Message,
+  type Meter,
+  type Outlet,
+  type ParsedReply,
+  type Result,
+  type SendRequestFn,
+  type Sysinfo,
+  sanitizeText,
+  type Target,
+  unsupportedTypeReason,
+  wattsOf,
+} from './dialect.ts'
+
+/*
+ * This dialect is based on python-kasa at a29d061 (exceptions.py and the recordings in tests/fixtures/smart). The
+ * countdown rules are based on the Rust crate tapo at 6fb8d66.
+ */
+
+const UNKNOWN_METHOD = -1002
+const ERROR_TEXTS: Readonly<Record<number, string>> = {
+  [UNKNOWN_METHOD]: 'unknown method',
+  [-1008]: 'invalid parameters',
+}
+/**
+ * These errors are transient: the session timed out or expired, the transport is unavailable or failed, or the device
+ * is busy.
+ */
+const TRANSIENT_ERRORS = [9999, -40_401, 1002, 1112, -1301]
+
+/** This limit is generous, since the largest strip has six outlets. */
+const MAX_CHILDREN = 64
+
+/** These models are never treated as plugs, because a command to the parent may switch all their outlets. */
+const STRIP_MODEL = /^(?:P2\d\d|P3\d\d|P400|EP40|HS300|KP303|KS240|TP25)/i
+
+const TERMINAL_UUID = randomBytes(16).toString('base64')
+
+function message(target: Target | 'device', method: string, params?: object, changes = false): Message {
+  const isChild = target !== 'device' && target.kind === 'child'
+  const call = isChild
+    ? { method: 'control_child', params: { device_id: target.childId, requestData: { method, params } } }
+    : { method, params }
+  return {
+    text: JSON.stringify({ ...call, request_time_milis: Date.now(), terminal_uuid: TERMINAL_UUID }),
+    changes,
+    read(reply) {
+      const answer = parseReply(reply, method)
+      // A success from the parent only means that it forwarded the call to the child.
+      return isChild && answer.kind === 'answer' ? parseReply(answer.value.responseData, method) : answer
+    },
+  }
+}
+
+function parseReply(reply: unknown, method: string): ParsedReply {
+  if (!isRecord(reply) || typeof reply.error_code !== 'number') {
+    return { kind: 'malformed', odd: `its reply has no result for ${method}`, otherDialect: isRecord(reply) }
+  }
+  const { error_code: errorCode, result } = reply
+  if (errorCode === 0) return { kind: 'answer', value: isRecord(result) ? result : {} }
+  if (TRANSIENT_ERRORS.includes(errorCode)) return { kind: 'busy', errorCode }
+  const code = errorCode === UNKNOWN_METHOD ? 'not-supported' : 'refused'
+  return { kind: 'refused', code, errorCode, words: ERROR_TEXTS[errorCode] ?? '' }
+}
+
+const text = z.string().optional().catch(undefined)
+
+const relay = z.object({
+  device_id: z.string().regex(/^[\w-]{1,128}$/),
+  device_on: z.unknown().optional(),
+  nickname: text.transform((encoded) => Buffer.from(encoded ?? '', 'base64').toString()),
+  overheated: z.unknown().optional(),
+  overheat_status: text,
+  overcurrent_status: text,
+  power_protection_status: text,
+  auto_off_status: text,
+  default_states: z
+    .object({ type: text, state: z.object({ on: z.unknown() }) })
+    .optional()
+    .catch(undefined),
+})
+const deviceInfo = relay.extend({ type: text, model: text, hw_ver: text, fw_ver: text })
+const child = relay.extend({ position: z.int().optional() })
+const childPage = z.object({ sum: z.int().min(1).max(MAX_CHILDREN), child_device_list: z.array(child).min(1) })
+
+type Child = z.output<typeof child>
+
+/** Returns the outlet's faults. Any status other than `normal` counts, including the `cooldown` after overheating. */
+function faultsOf(info: z.output<typeof relay>): Outlet['faults'] {
+  const isRaised = (status = 'normal') => status !== 'normal'
+  const isHot = info.overheated === true || isRaised(info.overheat_status)
+  const isOverloaded = isRaised(info.overcurrent_status) || isRaised(info.power_protection_status)
+  const { type, state } = info.default_states ?? {}
+  return reportedFaults({
+    tripped: isHot ? 'it reports overheating' : isOverloaded && 'it reports an overload',
+    'auto-off': info.auto_off_status === 'on' && '"Auto Off" is enabled',
+    'stays-off': type === 'custom' && state?.on === false && 'its "Default State" is off',
+  })
+}
+
+function outletOf(info: z.output<typeof relay>, index: number, target: Target): Outlet {
+  const { device_on: on, nickname } = info
+  const state = on === true ? 'on' : on === false ? 'off' : 'unknown'
+  return { outlet: String(index), state, ...aliasField(nickname), faults: faultsOf(info), target }
+}
+
+async function describe(answer: JsonObject, ask: SendRequestFn): Promise<Result<Sysinfo>> {
+  const info = deviceInfo.safeParse(answer).data
+  if (info === undefined) return failed('malformed-answer', 'its get_device_info has no usable device_id')
+  const why = info.type === undefined ? undefined : unsupportedTypeReason(info.type)
+  if (why !== undefined) return failed('not-supported', why)
+  const model = sanitizeText(info.model ?? '') || 'unknown model'
+  // In the recordings, every plug has a top-level `device_on` and no strip does.
+  const isPlug = info.device_on !== undefined && !STRIP_MODEL.test(model)
+  const outlets: Result<Outlet[]> = isPlug
+    ? { ok: true, value: [outletOf(info, 0, { kind: 'plug' })] }
+    : await stripOutlets(ask)
+  if (!outlets.ok) return outlets
+  const firmware = sanitizeText([info.hw_ver, info.fw_ver].filter(Boolean).join(' / ')) || undefined
+  return { ok: true, value: { deviceId: info.device_id, model, firmware, metered: true, outlets: outlets.value } }
+}
+
+async function stripOutlets(ask: SendRequestFn): Promise<Result<Outlet[]>> {
+  const children: Child[] = []
+  let sum = 1
+  while (children.length < sum) {
+    const asked = await ask(message('device', 'get_child_device_list', { start_index: children.length }))
+    if (!asked.ok) return asked
+    const page = childPage.safeParse(asked.value).data
+    if (page === undefined) return failed('malformed-answer', 'its list of outlets is incomplete or unreadable')
+    children.push(...page.child_device_list)
+    sum = page.sum
+  }
+  const ordered = children.length === sum ? inSocketOrder(children) : undefined
+  if (ordered === undefined) return failed('malformed-answer', 'its list of outlets does not name each exactly once')
+  return {
+    ok: true,
+    value: ordered.map((one, index) => outletOf(one, index, { kind: 'child', childId: one.device_id })),
+  }
+}
+
+/**
+ * Sorts children by their one-based `position`, because a firmware update reversed the P300's list. The KS240 has only
+ * IDs.
+ */
+function inSocketOrder(children: readonly Child[]): Child[] | undefined {
+  if (new Set(children.map(({ device_id: id }) => id)).size !== children.length) return undefined
+  if (children.every(({ position }) => position === undefined)) {
+    return children.toSorted((one, other) => (one.device_id < other.device_id ? -1 : 1))
+  }
+  const ordered = children.map((_, index) => children.find(({ position }) => position === index + 1))
+  return ordered.every((one) => one !== undefined) ? ordered : undefined
+}
+
+const meter = (method: string, field: string, unitsPerWatt: number): Meter => ({
+  message: (target) => message(target, method),
+  watts: (answer) => wattsOf(answer[field], unitsPerWatt),
+})
+
+const rules = z.object({
+  rule_list: z.array(z.object({ enable: z.boolean(), desired_states: z.object({ on: z.boolean() }) })),
+})
+
+/** The dialect of Tapo and newer Kasa devices. */
+export const smart: Dialect = {
+  greeting: () => message('device', 'get_device_info'),
+  describe,
+  relay: (target, state) => message(target, 'set_device_info', { device_on: state === 'on' }, true),
+  meters: [
+    meter('get_emeter_data', 'power_mw', 1000),
+    meter('get_energy_usage', 'current_power', 1000),
+    meter('get_current_power', 'current_power', 1),
+  ],
+  timers: {
+    clear: (target) => message(target, 'remove_countdown_rules', { remove_all: true }, true),
+    add: (target, delay) =>
+      message(target, 'add_countdown_rule', { delay, desired_states: { on: true }, enable: true }, true),
+    list: (target) => message(target, 'get_countdown_rules', { start_index: 0 }),
+    turnsOn: (list) => rules.safeParse(list).data?.rule_list.some((rule) => rule.enable && rule.desired_states.on),
+    fullCodes: [-1802, -1901, -1902],
+  },
+}

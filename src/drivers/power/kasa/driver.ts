@@ -1,0 +1,64 @@
+import { isIP } from 'node:net'
+import { z } from 'zod'
+import { duration, port, secret } from '../../../config/values.ts'
+import type { PowerDriver } from '../../../ports/power-device.ts'
+import { callBudgetMs } from './budget.ts'
+
+const HOST_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]*[A-Za-z0-9])?$/
+
+/** The configuration of a `kasa` power device. Outlet labels and limits are configured outside the driver. */
+export const schema = z
+  .strictObject({
+    address: z
+      .string()
+      .refine(
+        (text) => isIP(text) !== 0 || HOST_NAME.test(text),
+        'a host name or an IP address is expected, without port',
+      )
+      .describe('Host name or IP address of the strip or plug. A fixed address (a DHCP reservation) is advisable.'),
+    port: port().default(80).describe('TCP port of the encrypted protocols over HTTP: KLAP, TPAP and AES.'),
+    legacyPort: port()
+      .default(9999)
+      .describe('TCP port of the legacy XOR protocol, open with old firmware or with "Third-Party Compatibility" on.'),
+    username: z
+      .union([z.string().min(1), secret()])
+      .optional()
+      .describe(
+        'E-mail address of the TP-Link account that the device is bound to, preferably with its exact capitalization. It may be given as a secret.',
+      ),
+    password: secret()
+      .optional()
+      .describe('Password of that account. Leave both out for a device that was never bound to an account.'),
+    timeout: duration(100).default(5000).describe('The timeout for each response from the device.'),
+    transport: z
+      .enum(['auto', 'klap', 'tpap', 'aes', 'legacy'])
+      .default('auto')
+      .describe(
+        'The protocol to use. auto tries KLAP, TPAP, AES and legacy in turn, and detects it again if the device changes protocol.',
+      ),
+  })
+  .refine((settings) => (settings.username === undefined) === (settings.password === undefined), {
+    error: 'username and password must be set together',
+    path: ['password'],
+  })
+
+export type KasaSettings = z.output<typeof schema>
+
+/** The extra time for an aborted call to finish and for a busy event loop to notice. */
+const MARGIN_MS = 1000
+
+/**
+ * The power driver for TP-Link Kasa and Tapo strips and plugs. It supports KLAP, TPAP, AES and the legacy XOR protocol.
+ */
+export const kasaDriver = {
+  driver: 'kasa',
+  schema,
+  addressing: () => ({ outlet: 'required' }),
+  endpoint: ({ address }) => address,
+  slowestCommandMs: (settings) => callBudgetMs(settings) + MARGIN_MS,
+  async create(name, settings) {
+    const { KasaDevice } = await import('./device.ts')
+    return new KasaDevice(name, settings)
+  },
+  setup: async () => (await import('./setup.ts')).setup,
+} satisfies PowerDriver<KasaSettings>

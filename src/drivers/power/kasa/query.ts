@@ -1,0 +1,181 @@
+import type { DeviceErrorCode } from '../../../ports/power-device.ts'
+import { BACKOFF_AFTER_TIMEOUT_MS, MAX_TRIES } from './budget.ts'
+import { failed, type JsonObject, type Message, type ParsedReply, type QueryFailure } from './dialects/dialect.ts'
+import type { KasaRuntime } from './runtime.ts'
+import type { TransportDetector } from './transports/detect.ts'
+import {
+  alwaysSend,
+  type ExchangeFailure,
+  type FailureCause,
+  type SendGuard,
+  type TransportKind,
+  type TransportLabel,
+} from './transports/exchange.ts'
+import { requestFailure } from './transports/session.ts'
+import { FifoLock } from './transports/turn.ts'
+
+const BACKOFF_AFTER_DISCONNECT_MS = 250
+
+/**
+ * Devices throttle rapid handshakes in a way that looks like a wrong password, so a mismatch is retried after these
+ * delays.
+ */
+const BACKOFFS_AFTER_MISMATCH_MS = [1000, 2000, 4000]
+const MAX_MISMATCHES = BACKOFFS_AFTER_MISMATCH_MS.length + 1
+
+/** A message to send. A read-only message may be a function of the transport that carries it. */
+type MessageSource = Message | ((kind: TransportKind) => Message)
+
+export type QueryResult = { readonly ok: true; readonly value: JsonObject; readonly via: TransportLabel } | QueryFailure
+
+const UNANSWERED: readonly FailureCause[] = ['refused', 'timeout', 'disconnected']
+const NON_RETRYABLE_CAUSES: readonly FailureCause[] = ['aborted', 'late', 'denied']
+
+const CODE_OF: Record<FailureCause, DeviceErrorCode> = {
+  refused: 'unreachable',
+  unreachable: 'unreachable',
+  disconnected: 'unreachable',
+  timeout: 'timeout',
+  garbage: 'malformed-answer',
+  'session-lost': 'refused',
+  mismatch: 'credentials-refused',
+  denied: 'credentials-refused',
+  foreign: 'protocol-unsupported',
+  unsupported: 'protocol-unsupported',
+  aborted: 'aborted',
+  late: 'timeout',
+}
+
+type Replied = {
+  readonly ok: true
+  readonly answer: Exclude<ParsedReply, { kind: 'busy' }>
+  readonly via: TransportLabel
+}
+
+/** Converts a device's reply to a result. `mayHaveLanded` says whether an earlier attempt may have taken effect. */
+function toQueryResult({ answer, via }: Replied, changes: boolean, mayHaveLanded: boolean): QueryResult {
+  if (answer.kind === 'answer') return { ok: true, value: answer.value, via }
+  if (answer.kind === 'malformed') {
+    return { ...failed('malformed-answer', answer.odd, changes), otherDialect: answer.otherDialect }
+  }
+  const { code, errorCode, words } = answer
+  const what = `it refused with error ${errorCode}${words === '' ? '' : ` (${words})`}`
+  return { ...failed(code, what, mayHaveLanded), errorCode }
+}
+
+/**
+ * Sends messages to one device, one at a time and with retries. Retrying is safe because every message sets a state
+ * rather than toggling it. `mayHaveLanded` records whether any attempt may have changed the device.
+ */
+export class RequestQueue {
+  readonly #detector: TransportDetector
+  readonly #runtime: KasaRuntime
+  readonly #lock = new FifoLock()
+  readonly #wake: () => void
+
+  /** `wake` is called whenever the device does not respond. */
+  constructor(detector: TransportDetector, runtime: KasaRuntime, wake: () => void) {
+    this.#wake = wake
+    this.#detector = detector
+    this.#runtime = runtime
+  }
+
+  forget(): void {
+    this.#detector.forget()
+  }
+
+  /** Prepares a session so that the next message can be sent immediately. This is best effort. */
+  async makeReady(signal: AbortSignal): Promise<void> {
+    const release = await this.#lock.take(signal)
+    if (typeof release === 'string') return
+    await this.#detector.makeReady(signal).finally(release)
+  }
+
+  /** Sends `message` with at most `maxTries` attempts, and stops as soon as `mayLeave` returns false. */
+  ask(message: MessageSource, signal: AbortSignal, maxTries = MAX_TRIES, mayLeave = alwaysSend): Promise<QueryResult> {
+    return this.#withLock(signal, () => this.#sendWithRetries(message, signal, maxTries, mayLeave))
+  }
+
+  /** Sends `message` without retries, for callers that must identify the device again before each attempt. */
+  askOnce(message: Message, signal: AbortSignal, mayLeave = alwaysSend): Promise<QueryResult> {
+    return this.#withLock(signal, async () => {
+      const result = await this.#exchange(message, signal, mayLeave)
+      if (result.ok) return toQueryResult(result, message.changes, false)
+      // A single mismatch does not prove that the credentials are wrong.
+      const code = result.cause === 'mismatch' ? 'refused' : CODE_OF[result.cause]
+      return { ok: false, code, what: result.what, mayHaveLanded: message.changes && result.sent }
+    })
+  }
+
+  async #exchange(
+    question: MessageSource,
+    signal: AbortSignal,
+    mayLeave: SendGuard,
+  ): Promise<Replied | ExchangeFailure> {
+    const messageFor = typeof question === 'function' ? question : () => question
+    const result = await this.#detector.exchange((kind) => messageFor(kind).text, signal, mayLeave)
+    if (!result.ok) {
+      if (UNANSWERED.includes(result.cause)) this.#wake()
+      return result
+    }
+    const answer = messageFor(result.kind).read(result.reply)
+    if (answer.kind !== 'busy') return { ok: true, answer, via: result.via }
+    this.forget()
+    return requestFailure('session-lost', `it is busy or has ended the session (error ${answer.errorCode})`)
+  }
+
+  async #withLock(signal: AbortSignal, ask: () => Promise<QueryResult>): Promise<QueryResult> {
+    const release = await this.#lock.take(signal)
+    if (release === 'aborted')
+      return { ok: false, code: 'aborted', what: 'the call was cancelled', mayHaveLanded: false }
+    if (release === 'crowded') {
+      return { ok: false, code: 'refused', what: 'too many requests are already waiting for it', mayHaveLanded: false }
+    }
+    try {
+      return await ask()
+    } finally {
+      release()
+    }
+  }
+
+  async #sendWithRetries(
+    message: MessageSource,
+    signal: AbortSignal,
+    maxTries: number,
+    mayLeave: SendGuard,
+  ): Promise<QueryResult> {
+    const changes = typeof message !== 'function' && message.changes
+    const count = { failures: 0, mismatches: 0 }
+    let mayHaveLanded = false
+    let renewed = false
+    for (;;) {
+      const result = await this.#exchange(message, signal, mayLeave)
+      if (result.ok) return toQueryResult(result, changes, mayHaveLanded)
+      mayHaveLanded ||= changes && result.sent
+      const stop = (cause: FailureCause, what: string): QueryFailure => ({
+        ok: false,
+        code: CODE_OF[cause],
+        what,
+        mayHaveLanded,
+      })
+      if (NON_RETRYABLE_CAUSES.includes(result.cause)) return stop(result.cause, result.what)
+      // If the session expired since the last request, the first retry does not count as an attempt.
+      if (result.reusedSession === true && result.cause !== 'timeout' && !renewed) {
+        renewed = true
+        continue
+      }
+      if (result.cause === 'mismatch') count.mismatches += 1
+      else count.failures += 1
+      if (count.mismatches >= MAX_MISMATCHES)
+        return stop('mismatch', `in ${count.mismatches} handshakes, ${result.what}`)
+      if (count.failures >= maxTries) return stop(result.cause, result.what)
+      await this.#runtime.sleep(pauseAfter(result, count.mismatches), signal)
+      if (signal.aborted) return stop('aborted', 'the call was cancelled')
+    }
+  }
+}
+
+function pauseAfter(failure: ExchangeFailure, mismatches: number): number {
+  if (failure.cause === 'mismatch') return BACKOFFS_AFTER_MISMATCH_MS[mismatches - 1] ?? 0
+  return failure.cause === 'timeout' ? BACKOFF_AFTER_TIMEOUT_MS : BACKOFF_AFTER_DISCONNECT_MS
+}

@@ -1,0 +1,33 @@
+import type { DeviceSetup } from '../../../ports/power-device.ts'
+import { broadcastDiscover } from './broadcast.ts'
+import { discoverKasa } from './discover.ts'
+import type { KasaSettings } from './driver.ts'
+
+export const setup: DeviceSetup<KasaSettings> = {
+  name: 'strip',
+  login: {
+    variable: 'KASA_PASSWORD',
+    usernameVariable: 'KASA_USERNAME',
+    secret: 'password',
+    needed: 'with-username',
+    hint: 'Name the TP-Link account that it is bound to with --username.',
+  },
+  numbering: 'Outlets count from 0: the one labelled 1 on the strip is outlet 0 here.',
+  label: (outlet) => `Plug ${Number(outlet) + 1}`,
+  section: async ({ address, port, username, secret }) => ({
+    ok: true,
+    value: [
+      { key: 'address', value: address },
+      { key: 'port', value: port },
+      {
+        key: 'username',
+        value: username,
+        example: 'ME@EXAMPLE.COM',
+        comment: 'the TP-Link account, if the strip is bound to one',
+      },
+      { key: 'password', value: secret, example: '{ env: KASA_PASSWORD }' },
+    ],
+  }),
+  inspect: ({ address, ...options }) => discoverKasa(address, options),
+  search: broadcastDiscover,
+}

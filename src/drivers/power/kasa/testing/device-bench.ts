@@ -1,0 +1,80 @@
+import { afterEach, beforeEach, expect } from 'vitest'
+import { Secret } from '../../../../config/secret.ts'
+import type { DeviceOutcome } from '../../../../ports/power-device.ts'
+import { KasaDevice } from '../device.ts'
+import type { KasaSettings } from '../driver.ts'
+import { realRuntime } from '../runtime.ts'
+import { ScriptedDevice } from './scripted-device.ts'
+
+export const PASSWORD = 'sesame-open'
+
+/** A scripted device and the clients of one test. `monoMs` is the clients' fake clock, and they never really sleep. */
+export type DeviceBench = {
+  device: ScriptedDevice
+  clients: KasaDevice[]
+  slept: number[]
+  monoMs: number
+  /** Called during each pause of the client, so that a test can change the device between two attempts. */
+  atPause: () => void | Promise<void>
+}
+
+export const signal = () => new AbortController().signal
+
+/** Sets up a fresh bench before each test in the calling file and closes it afterwards. */
+export function deviceBench(): DeviceBench {
+  const bench = {} as DeviceBench
+  beforeEach(async () => {
+    process.env.KASA_TEST_PASSWORD = PASSWORD
+    Object.assign(bench, {
+      device: await ScriptedDevice.start(),
+      clients: [],
+      slept: [],
+      monoMs: 1000,
+      atPause: () => {},
+    })
+  })
+  afterEach(async () => {
+    delete process.env.KASA_TEST_PASSWORD
+    for (const client of bench.clients) await client.close()
+    await bench.device.stop()
+  })
+  return bench
+}
+
+export function connect(bench: DeviceBench, more: Partial<KasaSettings> = {}): KasaDevice {
+  const settings: KasaSettings = {
+    address: '127.0.0.1',
+    port: bench.device.httpPort,
+    legacyPort: bench.device.legacyPort,
+    username: 'user@example.com',
+    password: new Secret({ env: 'KASA_TEST_PASSWORD' }),
+    timeout: 5000,
+    transport: 'auto',
+    ...more,
+  }
+  const client = new KasaDevice('strip', settings, {
+    ...realRuntime,
+    monoMs: () => bench.monoMs,
+    sleep: async (ms) => {
+      bench.slept.push(ms)
+      await bench.atPause()
+    },
+  })
+  bench.clients.push(client)
+  return client
+}
+
+/** Returns the error of an outcome that must have failed, and asserts that its message contains no secret. */
+export function failure<T>(outcome: DeviceOutcome<T>) {
+  if (outcome.ok) throw new TypeError('a failure was expected')
+  expect(outcome.error.sentence).not.toContain(PASSWORD)
+  expect(outcome.error.sentence).not.toContain('user@example.com')
+  return outcome.error
+}
+
+export const relayMessages = ({ device }: DeviceBench) =>
+  device.asked.filter((message) => JSON.stringify(message).includes('set_relay_state')) as { context?: object }[]
+
+/** Returns the switch commands that named no outlet. A strip must never receive one. */
+export const withoutContext = (bench: DeviceBench) =>
+  relayMessages(bench).filter(({ context }) => context === undefined)

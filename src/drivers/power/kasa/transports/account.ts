@@ -1,0 +1,89 @@
+import { type Secret, SecretMissing } from '../../../../config/secret.ts'
+
+export type Credentials = { readonly username: string; readonly password: string }
+
+export const TAPO_DEFAULT: Credentials = { username: 'test@tp-link.net', password: 'test' }
+
+/** These accounts are tried after the configured one, because cloud-bound devices have been seen to revert to them. */
+const DEFAULTS: readonly Credentials[] = [
+  { username: 'kasa@tp-link.net', password: 'kasaSetup' },
+  TAPO_DEFAULT,
+  { username: '', password: '' },
+]
+
+/** With three capitalizations per word, this allows 243 candidates, which take a few milliseconds to hash. */
+const MAX_VARIED_WORDS = 5
+
+type Configured = { readonly username?: string | Secret | undefined; readonly password?: Secret | undefined }
+
+/** The configured TP-Link account. Its secrets are read each time they are used. */
+export class Account {
+  readonly #configured: Configured
+  #acceptedName: string | undefined
+
+  constructor(configured: Configured) {
+    this.#configured = configured
+  }
+
+  /** Returns the credentials, or a message without secrets that explains why they are unavailable. */
+  read(): Credentials | string {
+    const { username, password } = this.#configured
+    if (username === undefined || password === undefined) return 'no username and password are configured'
+    try {
+      return { username: typeof username === 'string' ? username : username.reveal(), password: password.reveal() }
+    } catch (error) {
+      if (error instanceof SecretMissing) return `the configured account cannot be read: ${error.message}`
+      throw error
+    }
+  }
+
+  /**
+   * Yields all plausible credentials, most likely first, for protocols in which a wrong guess does not count as a
+   * login.
+   */
+  *candidates(): Generator<Credentials> {
+    const own = this.read()
+    if (typeof own === 'string') return yield* DEFAULTS
+    yield* [own, ...DEFAULTS]
+    for (const username of capitalizations(own.username)) yield { ...own, username }
+  }
+
+  /** Remembers the capitalization that the device accepted, for protocols in which only one spelling can be tried. */
+  rememberAccepted({ username }: Credentials): void {
+    this.#acceptedName = username
+  }
+
+  /** Returns the same as `read`, but with the capitalization that the device has accepted. */
+  bestGuess(): Credentials | string {
+    const own = this.read()
+    const username = this.#acceptedName
+    return typeof own !== 'string' && username?.toLowerCase() === own.username.toLowerCase()
+      ? { ...own, username }
+      : own
+  }
+
+  /** Returns the message for a device that rejected both this account and the default accounts. */
+  refusal(): string {
+    const own = this.read()
+    return typeof own === 'string'
+      ? `it refuses the default accounts, and ${own}`
+      : 'it refuses the configured username and password and the default accounts'
+  }
+}
+
+/**
+ * Returns the address with each word in lower case, capitalized or upper case. The cloud ignores case, but devices do
+ * not.
+ */
+function capitalizations(address: string): string[] {
+  let found = ['']
+  for (const [index, word] of address
+    .toLowerCase()
+    .split(/(?<![a-z])(?=[a-z])/)
+    .entries()) {
+    const forms =
+      index < MAX_VARIED_WORDS ? [word, word.charAt(0).toUpperCase() + word.slice(1), word.toUpperCase()] : [word]
+    found = found.flatMap((start) => forms.map((form) => start + form))
+  }
+  return found
+}

@@ -1,0 +1,163 @@
+import {
+  constants,
+  createCipheriv,
+  createDecipheriv,
+  generateKeyPair,
+  hash,
+  type KeyObject,
+  type KeyPairKeyObjectResult,
+  privateDecrypt,
+} from 'node:crypto'
+import { promisify } from 'node:util'
+import { z } from 'zod'
+import { parseJson } from '../../../../core/json.ts'
+import { type Account, TAPO_DEFAULT } from './account.ts'
+import { alwaysSend } from './exchange.ts'
+import { type Endpoint, type Headers, post } from './http.ts'
+import {
+  DEFAULT_TIMEOUT_SECONDS,
+  type Handshake,
+  handshakeFailure,
+  parseFirstReply,
+  parseSessionCookie,
+  requestFailure,
+  type Session,
+  type Step,
+  type TransportContext,
+} from './session.ts'
+
+const HEADERS: Headers = { 'Content-Type': 'application/json', Accept: 'application/json', requestByApp: 'true' }
+
+/** These codes mean wrong credentials, a failed login, and two kinds of unrecognised login format. */
+const LOGIN_REFUSED = [-1501, 1111, -1003, -1008]
+
+const envelope = z.object({
+  error_code: z.number(),
+  result: z
+    .object({ key: z.string(), response: z.string(), token: z.string().regex(/^[!-~]+$/) })
+    .partial()
+    .optional(),
+})
+
+type Tunnel = {
+  readonly endpoint: Endpoint
+  readonly headers: Headers
+  readonly key: Buffer
+  readonly iv: Buffer
+  readonly timeoutSeconds: number
+}
+
+/**
+ * Implements the AES ("securePassthrough") handshake, following transports/aestransport.py in python-kasa at a29d061.
+ * The device sends a session key encrypted with the client's RSA key, and the client logs in under it. The device is
+ * not authenticated, so anyone at its address receives the login. The oldest firmware needs the password itself rather
+ * than its hash, which is sent only with `mayRevealPassword`.
+ */
+export function aesHandshake(
+  { endpoint, account }: TransportContext,
+  { mayRevealPassword }: { mayRevealPassword: boolean },
+): Handshake {
+  let pair: KeyPairKeyObjectResult | undefined
+  return async (signal) => {
+    pair ??= await promisify(generateKeyPair)('rsa', { modulusLength: 1024 })
+    for (const params of logins(account, mayRevealPassword)) {
+      // Each attempt needs a new tunnel, because a rejected login closes it.
+      const tunnel = await openTunnel(endpoint, pair, signal)
+      if (!tunnel.ok) return tunnel
+      const session = await logIn(tunnel.value, params, signal)
+      if (session !== 'refused') return session
+    }
+    const hint = mayRevealPassword ? '' : ' (the earliest Tapo firmware needs transport: aes)'
+    return handshakeFailure('denied', account.refusal() + hint)
+  }
+}
+
+function logins(account: Account, mayRevealPassword: boolean): object[] {
+  const own = account.bestGuess()
+  const spelled =
+    typeof own === 'string'
+      ? []
+      : [...new Set([own.username, own.username.toLowerCase()])].map((username) => ({ ...own, username }))
+  const base64 = (text: string) => Buffer.from(text).toString('base64')
+  return [...spelled, TAPO_DEFAULT].flatMap(({ username: name, password }) => {
+    const username = base64(hash('sha1', name))
+    const hashed = { username, password2: base64(hash('sha1', password)) }
+    return mayRevealPassword ? [hashed, { username, password: base64(password) }] : [hashed]
+  })
+}
+
+async function openTunnel(
+  endpoint: Endpoint,
+  pair: KeyPairKeyObjectResult,
+  signal: AbortSignal,
+): Promise<Step<Tunnel>> {
+  const der = pair.publicKey.export({ type: 'spki', format: 'der' }).toString('base64')
+  const params = { key: `-----BEGIN PUBLIC KEY-----\n${der}\n-----END PUBLIC KEY-----\n` }
+  const reply = await post(
+    endpoint,
+    '/app',
+    Buffer.from(JSON.stringify({ method: 'handshake', params })),
+    HEADERS,
+    signal,
+  )
+  const answer = parseFirstReply(reply, 'AES')
+  if (!answer.ok) return answer
+  const wrapped = envelope.safeParse(answer.value).data?.result?.key
+  if (!reply.ok || wrapped === undefined) return handshakeFailure('foreign', 'it does not offer AES')
+  const secret = unwrap(wrapped, pair.privateKey)
+  if (secret === undefined) return handshakeFailure('garbage', 'the key in its AES handshake cannot be read')
+  // Some firmware omits the `TP_` prefix when it sets the cookie.
+  const given = parseSessionCookie(reply.setCookie.map((line) => line.replace(/^SESSIONID=/, 'TP_SESSIONID=')))
+  const headers = given === undefined ? HEADERS : { ...HEADERS, Cookie: given.cookie }
+  const timeoutSeconds = given?.timeoutSeconds ?? DEFAULT_TIMEOUT_SECONDS
+  return {
+    ok: true,
+    value: { endpoint, headers, timeoutSeconds, key: secret.subarray(0, 16), iv: secret.subarray(16) },
+  }
+}
+
+/**
+ * Returns the last 32 bytes of the PKCS#1 v1.5 block. The padding is not checked, to avoid a padding oracle; a wrong
+ * key fails later.
+ */
+function unwrap(wrapped: string, key: KeyObject): Buffer | undefined {
+  try {
+    return privateDecrypt({ key, padding: constants.RSA_NO_PADDING }, Buffer.from(wrapped, 'base64')).subarray(-32)
+  } catch {
+    return undefined
+  }
+}
+
+async function logIn(tunnel: Tunnel, params: object, signal: AbortSignal): Promise<Step<Session> | 'refused'> {
+  const login = JSON.stringify({ method: 'login_device', params, request_time_milis: Date.now() })
+  const reply = await requester(tunnel, '/app')(login, signal, alwaysSend)
+  if (!reply.ok) return handshakeFailure(reply.cause, reply.what)
+  const answer = envelope.safeParse(parseJson(reply.text)).data
+  if (answer !== undefined && LOGIN_REFUSED.includes(answer.error_code)) return 'refused'
+  const token = answer?.result?.token
+  if (token === undefined) return handshakeFailure('garbage', 'it responded to the AES login without a token')
+  const request = requester(tunnel, `/app?token=${encodeURIComponent(token)}`)
+  return { ok: true, value: { timeoutSeconds: tunnel.timeoutSeconds, request } }
+}
+
+function requester({ endpoint, headers, key, iv }: Tunnel, path: string): Session['request'] {
+  return async (question, signal, mayLeave) => {
+    const cipher = createCipheriv('aes-128-cbc', key, iv)
+    const request = Buffer.concat([cipher.update(question), cipher.final()]).toString('base64')
+    const body = Buffer.from(JSON.stringify({ method: 'securePassthrough', params: { request } }))
+    const reply = await post(endpoint, path, body, headers, signal, mayLeave)
+    if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
+    const answer = envelope.safeParse(parseJson(reply.body.toString())).data
+    if (answer === undefined) return requestFailure('garbage', `its reply (HTTP ${reply.status}) is not an AES message`)
+    if (answer.error_code !== 0) {
+      return requestFailure('session-lost', `it returned error ${answer.error_code} for a request in an open session`)
+    }
+    try {
+      const decipher = createDecipheriv('aes-128-cbc', key, iv)
+      const plain = Buffer.concat([decipher.update(answer.result?.response ?? '', 'base64'), decipher.final()])
+      return { ok: true, text: plain.toString(), via: 'aes' }
+    } catch {
+      return requestFailure('garbage', 'its reply cannot be decrypted')
+    }
+  }
+}

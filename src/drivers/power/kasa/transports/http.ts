@@ -1,0 +1,130 @@
+import { type ClientRequest, type IncomingMessage, request } from 'node:http'
+import { isIPv6 } from 'node:net'
+import { durationText } from '../../../../core/phrase.ts'
+import {
+  alwaysSend,
+  DEADLINE_PASSED,
+  type FailureCause,
+  resetConnection,
+  type SendGuard,
+  socketFailure,
+} from './exchange.ts'
+
+/** Real devices send far smaller responses, so a larger one comes from something else. */
+const MAX_REPLY_BYTES = 256 * 1024
+
+export type Endpoint = { readonly address: string; readonly port: number; readonly timeoutMs: number }
+
+export type HttpReply =
+  | { readonly ok: true; readonly status: number; readonly body: Buffer; readonly setCookie: readonly string[] }
+  | { readonly ok: false; readonly cause: FailureCause; readonly what: string; readonly connected: boolean }
+
+/** Request headers. The devices' web server recognises header names only in their canonical capitalization. */
+export type Headers = Readonly<Record<string, string>>
+
+type Failure = Omit<Extract<HttpReply, { ok: false }>, 'ok' | 'connected'>
+
+/**
+ * Returns a minimal set of headers, because some firmware responds to others with 400. Connections are not reused,
+ * because some firmware closes them anyway.
+ */
+function headersFor({ address, port }: Endpoint, body: Buffer, more: Headers): Headers {
+  const host = isIPv6(address) ? `[${address}]` : address
+  return {
+    Host: port === 80 ? host : `${host}:${port}`,
+    'Content-Length': String(body.length),
+    ...more,
+  }
+}
+
+/**
+ * Posts `body` and reads the whole response within the endpoint's timeout. On failure, `connected` says whether any of
+ * the body may have reached the device. It never rejects.
+ */
+export function post(
+  endpoint: Endpoint,
+  path: string,
+  body: Buffer,
+  headers: Headers,
+  signal: AbortSignal,
+  mayLeave: SendGuard = alwaysSend,
+): Promise<HttpReply> {
+  const { promise, resolve } = Promise.withResolvers<HttpReply>()
+  if (signal.aborted)
+    return Promise.resolve({ ok: false, cause: 'aborted', what: 'the call was cancelled', connected: false })
+  let connected = false
+  const outgoing = request({
+    host: endpoint.address,
+    port: endpoint.port,
+    method: 'POST',
+    path,
+    agent: false,
+    setDefaultHeaders: false,
+    headers: headersFor(endpoint, body, headers),
+  })
+  const settle = (reply: HttpReply) => {
+    clearTimeout(timer)
+    signal.removeEventListener('abort', onAbort)
+    if (!reply.ok && outgoing.socket !== null) resetConnection(outgoing.socket)
+    outgoing.destroy()
+    resolve(reply)
+  }
+  const fail = (failure: Failure) => settle({ ok: false, ...failure, connected })
+  const onAbort = () => fail({ cause: 'aborted', what: 'the call was cancelled' })
+  const timer = setTimeout(() => fail(timeoutFailure(endpoint, path, connected)), endpoint.timeoutMs)
+  signal.addEventListener('abort', onAbort, { once: true })
+  collect(outgoing, endpoint.port, settle, fail)
+  // The body is written only after connecting, because earlier writes would be queued and could be sent too late.
+  outgoing.on('socket', (socket) =>
+    socket.once('connect', () => {
+      if (!mayLeave()) return fail(DEADLINE_PASSED)
+      connected = true
+      outgoing.end(body)
+    }),
+  )
+  return promise
+}
+
+function timeoutFailure(endpoint: Endpoint, path: string, connected: boolean): Failure {
+  const limit = durationText(endpoint.timeoutMs)
+  // The session token is removed from the path.
+  const what = connected ? `no complete response to ${path.replace(/\?.*|\/stok=[^/]*/, '')}` : 'no connection'
+  return { cause: 'timeout', what: `${what} on port ${endpoint.port} within ${limit}` }
+}
+
+function collect(
+  outgoing: ClientRequest,
+  port: number,
+  settle: (reply: HttpReply) => void,
+  fail: (failure: Failure) => void,
+): void {
+  let incoming: IncomingMessage | undefined
+  const closedEarly: Failure = {
+    cause: 'disconnected',
+    what: `the connection to port ${port} closed before the response was complete`,
+  }
+  outgoing.on('response', (response) => {
+    incoming = response
+    const chunks: Buffer[] = []
+    let bytes = 0
+    response.on('data', (chunk: Buffer) => {
+      bytes += chunk.length
+      if (bytes > MAX_REPLY_BYTES) fail({ cause: 'garbage', what: `port ${port} sent an oversized response` })
+      else chunks.push(chunk)
+    })
+    response.on('end', () => {
+      const setCookie = response.headers['set-cookie'] ?? []
+      if (response.complete) {
+        settle({ ok: true, status: response.statusCode ?? 0, body: Buffer.concat(chunks), setCookie })
+      } else fail(closedEarly)
+    })
+    response.on('error', () => fail(closedEarly))
+  })
+  // An error caused by extra bytes after a complete response, such as a duplicate, does not invalidate the response.
+  outgoing.on('error', (error) => {
+    if (incoming?.complete !== true) fail(socketFailure(error, port))
+  })
+  outgoing.on('close', () => {
+    if (incoming?.complete !== true) fail(closedEarly)
+  })
+}

@@ -1,0 +1,84 @@
+import { connect } from 'node:net'
+import { durationText } from '../../../../../core/phrase.ts'
+import {
+  alwaysSend,
+  DEADLINE_PASSED,
+  type ExchangeResult,
+  type FailureCause,
+  resetConnection,
+  socketFailure,
+  type Transport,
+} from '../exchange.ts'
+import type { Endpoint } from '../http.ts'
+import { readFrame, xorFrame } from './cipher.ts'
+
+/** This limit is generous, since `get_sysinfo` of a strip with six outlets is about 2 KiB. */
+const MAX_REPLY_BYTES = 256 * 1024
+
+/** Implements the legacy protocol, which exchanges one obfuscated request and reply per TCP connection. */
+export class XorTransport implements Transport {
+  readonly kind = 'legacy'
+  readonly #endpoint: Endpoint
+
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint
+  }
+
+  forget(): void {}
+
+  /** There is nothing to prepare, because each request opens its own connection. */
+  async makeReady(): Promise<void> {}
+
+  exchange(question: string, signal: AbortSignal, mayLeave = alwaysSend): Promise<ExchangeResult> {
+    if (signal.aborted) {
+      return Promise.resolve({
+        ok: false,
+        cause: 'aborted',
+        what: 'the call was cancelled',
+        sent: false,
+        stage: 'connect',
+      })
+    }
+    const { address, port, timeoutMs } = this.#endpoint
+    const { promise, resolve } = Promise.withResolvers<ExchangeResult>()
+    const socket = connect({ host: address, port })
+    let received: Buffer = Buffer.alloc(0)
+    let sent = false
+    const settle = (result: ExchangeResult) => {
+      clearTimeout(timer)
+      signal.removeEventListener('abort', onAbort)
+      if (result.ok) socket.destroy()
+      else resetConnection(socket)
+      resolve(result)
+    }
+    const fail = (cause: FailureCause, what: string) => {
+      settle({ ok: false, cause, what, sent, stage: sent ? 'request' : 'connect' })
+    }
+    const onAbort = () => fail('aborted', 'the call was cancelled')
+    const timer = setTimeout(() => {
+      const what = sent ? 'no complete response' : 'no connection'
+      fail('timeout', `${what} on port ${port} within ${durationText(timeoutMs)}`)
+    }, timeoutMs)
+    signal.addEventListener('abort', onAbort, { once: true })
+    socket.on('connect', () => {
+      if (!mayLeave()) return settle(DEADLINE_PASSED)
+      sent = true
+      socket.write(xorFrame(question))
+    })
+    socket.on('data', (chunk) => {
+      received = Buffer.concat([received, chunk])
+      const frame = readFrame(received, MAX_REPLY_BYTES)
+      if (frame.kind === 'oversized')
+        fail('garbage', `port ${port} announced an oversized response of ${frame.announced} bytes`)
+      if (frame.kind === 'complete') settle({ ok: true, text: frame.text, via: 'legacy-xor' })
+    })
+    socket.on('error', (error) => {
+      const { cause, what } = socketFailure(error, port)
+      fail(cause, what)
+    })
+    socket.on('close', () =>
+      fail('disconnected', `the connection to port ${port} closed before the response was complete`),
+    )
+    return promise
+  }
+}

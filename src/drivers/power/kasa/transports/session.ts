@@ -1,0 +1,136 @@
+import { parseJsonObject } from '../../../../core/json.ts'
+import type { KasaRuntime } from '../runtime.ts'
+import type { Account } from './account.ts'
+import {
+  alwaysSend,
+  type ExchangeFailure,
+  type ExchangeResult,
+  type FailureCause,
+  type SendGuard,
+  type Transport,
+  type TransportKind,
+} from './exchange.ts'
+import type { Endpoint, HttpReply } from './http.ts'
+
+export const DEFAULT_TIMEOUT_SECONDS = 86_400
+/** A session is renewed this long before the device would expire it. */
+const EXPIRY_MARGIN_SECONDS = 1200
+
+/** These failures indicate that the firmware has dropped the session. */
+const SESSION_DROP_CAUSES: readonly FailureCause[] = ['session-lost', 'garbage', 'disconnected']
+/**
+ * The phone app can cause one dropped session. This many in a row mean that the firmware allows one request per
+ * session.
+ */
+const SINGLE_USE_SESSION_DROPS = 2
+
+export type Step<T> = { readonly ok: true; readonly value: T } | ExchangeFailure
+
+export type Session = {
+  /** The lifetime of the session on the device. */
+  readonly timeoutSeconds: number
+  request(question: string, signal: AbortSignal, mayLeave: SendGuard): Promise<ExchangeResult>
+}
+
+/** Logs in with one protocol and returns the session. */
+export type Handshake = (signal: AbortSignal) => Promise<Step<Session>>
+
+export type TransportContext = { readonly endpoint: Endpoint; readonly account: Account; readonly runtime: KasaRuntime }
+
+export const handshakeFailure = (cause: FailureCause, what: string): ExchangeFailure => ({
+  ok: false,
+  cause,
+  what,
+  sent: false,
+  stage: 'handshake',
+})
+
+export const requestFailure = (cause: FailureCause, what: string, sent = true): ExchangeFailure => ({
+  ok: false,
+  cause,
+  what,
+  sent,
+  stage: 'request',
+})
+
+/**
+ * Parses the JSON reply to a protocol's first message. Firmware without that protocol may send anything or disconnect.
+ */
+export function parseFirstReply(reply: HttpReply, protocol: string): Step<Readonly<Record<string, unknown>>> {
+  if (!reply.ok && !SESSION_DROP_CAUSES.includes(reply.cause)) return handshakeFailure(reply.cause, reply.what)
+  const value = reply.ok && reply.status === 200 ? parseJsonObject(reply.body.toString()) : undefined
+  return value === undefined ? handshakeFailure('foreign', `it does not offer ${protocol}`) : { ok: true, value }
+}
+
+/** Extracts the session cookie and its lifetime in seconds from a header such as `TP_SESSIONID=xx;TIMEOUT=86400`. */
+export function parseSessionCookie(headers: readonly string[]): { cookie: string; timeoutSeconds: number } | undefined {
+  const text = headers.join(';')
+  const id = /(?:^|[;,\s])TP_SESSIONID=([\x21-\x2b\x2d-\x3a\x3c-\x7e]+)/i.exec(text)?.[1]
+  if (id === undefined) return undefined
+  const timeout = /(?:^|[;,\s])TIMEOUT=(\d{1,9})/i.exec(text)?.[1]
+  return {
+    cookie: `TP_SESSIONID=${id}`,
+    timeoutSeconds: timeout === undefined ? DEFAULT_TIMEOUT_SECONDS : Number(timeout),
+  }
+}
+
+type CachedSession = { readonly session: Session; readonly expiresAtMonoMs: number; used: boolean }
+
+/**
+ * A transport that keeps its session between exchanges. It does not retry: after any failure it discards the session,
+ * and the next exchange starts with a handshake.
+ */
+export class SessionTransport implements Transport {
+  readonly kind: TransportKind
+  readonly #handshake: Handshake
+  readonly #runtime: KasaRuntime
+  #cached: CachedSession | undefined
+  /** The number of consecutive sessions that the device dropped when they were reused. */
+  #droppedInARow = 0
+
+  constructor(kind: TransportKind, handshake: Handshake, runtime: KasaRuntime) {
+    this.kind = kind
+    this.#handshake = handshake
+    this.#runtime = runtime
+  }
+
+  forget(): void {
+    this.#cached = undefined
+  }
+
+  /** Opens a session for the next request if needed, because a slow device takes seconds to complete a handshake. */
+  async makeReady(signal: AbortSignal): Promise<void> {
+    const standing = this.#validSession()
+    if (standing === undefined || (standing.used && this.#droppedInARow >= SINGLE_USE_SESSION_DROPS))
+      await this.#open(signal)
+  }
+
+  async exchange(question: string, signal: AbortSignal, mayLeave = alwaysSend): Promise<ExchangeResult> {
+    const standing = this.#validSession()
+    const opened = standing === undefined ? await this.#open(signal) : { ok: true as const, value: standing }
+    if (!opened.ok) return opened
+    const wasUsed = opened.value.used
+    opened.value.used = true
+    const answer = await opened.value.session.request(question, signal, mayLeave)
+    if (wasUsed && answer.ok) this.#droppedInARow = 0
+    else if (wasUsed && !answer.ok && SESSION_DROP_CAUSES.includes(answer.cause)) this.#droppedInARow += 1
+    if (answer.ok) return answer
+    this.forget()
+    return { ...answer, reusedSession: standing !== undefined }
+  }
+
+  #validSession(): CachedSession | undefined {
+    const kept = this.#cached
+    return kept !== undefined && this.#runtime.monoMs() < kept.expiresAtMonoMs ? kept : undefined
+  }
+
+  async #open(signal: AbortSignal): Promise<Step<CachedSession>> {
+    this.forget()
+    const beganMonoMs = this.#runtime.monoMs()
+    const opened = await this.#handshake(signal)
+    if (!opened.ok) return opened
+    const expiresAtMonoMs = beganMonoMs + (opened.value.timeoutSeconds - EXPIRY_MARGIN_SECONDS) * 1000
+    this.#cached = { session: opened.value, expiresAtMonoMs, used: false }
+    return { ok: true, value: this.#cached }
+  }
+}

@@ -1,0 +1,241 @@
+import { createCipheriv, createDecipheriv, hash, hkdfSync, pbkdf2, timingSafeEqual } from 'node:crypto'
+import { promisify } from 'node:util'
+import { z } from 'zod'
+import { parseJson } from '../../../../../core/json.ts'
+import { LoginBackoff } from '../../../login-pause.ts'
+import { COMPATIBILITY_HINT, type ExchangeFailure } from '../exchange.ts'
+import { type Endpoint, post } from '../http.ts'
+import {
+  DEFAULT_TIMEOUT_SECONDS,
+  type Handshake,
+  handshakeFailure,
+  parseFirstReply,
+  requestFailure,
+  type Session,
+  type Step,
+  type TransportContext,
+} from '../session.ts'
+import { accountPasscode, defaultPasscode, type PasswordFormat } from './passcode.ts'
+import { prove } from './spake2plus.ts'
+
+/*
+ * TP-Link has not documented TPAP. This implementation follows python-kasa's pull request 1592 at e708447
+ * (transports/tpaptransport.py) and the owners' reports in its thread, such as the lockout after 15 failed logins.
+ */
+
+const SUITE_P256_SHA256 = 1
+const CIPHER = 'aes_128_ccm'
+const TAG_BYTES = 16
+/** Devices request 3000 iterations. The number is capped because hashing cannot be aborted. */
+const MAX_ITERATIONS = 200_000
+const PAKE_UNBOUND = 0
+const PAKE_ACCOUNT = [2, 5]
+const LOGIN_REFUSED = [-2203, -2101, -1501]
+
+const bytes = z
+  .string()
+  .min(1)
+  .transform((text) => Buffer.from(text, 'base64'))
+const integer = z.coerce.number().int()
+const token = z
+  .string()
+  .regex(/^[!-~]*$/)
+  .optional()
+
+const envelope = z.object({
+  error_code: z.number(),
+  result: z.unknown().optional(),
+  error_info: z.object({ lockedMinute: z.number() }).optional().catch(undefined),
+})
+const offer = z.object({
+  mac: z.string().catch(''),
+  tpap: z.object({
+    tls: integer.catch(0),
+    dac: integer.catch(0),
+    user_hash_type: integer.catch(0),
+    pake: z.array(integer).catch([]),
+  }),
+})
+const challenge = z.object({
+  dev_random: bytes,
+  dev_salt: bytes,
+  dev_share: bytes,
+  cipher_suites: integer,
+  iterations: integer.min(1).max(MAX_ITERATIONS),
+  encryption: z.string().transform((name) => name.toLowerCase().replaceAll('-', '_')),
+  extra_crypt: z
+    .object({ type: z.string().toLowerCase(), params: z.record(z.string(), z.unknown()) })
+    .partial()
+    .nullish(),
+})
+const grant = z.object({ dev_confirm: bytes, sessionId: token, stok: token, start_seq: integer })
+
+type Offer = z.output<typeof offer>
+type Passcode = { readonly type: 'userpw' | 'default_userpw'; of(storedAs: PasswordFormat): string | undefined }
+
+const unsupported = (variant: string): ExchangeFailure =>
+  handshakeFailure('unsupported', `it speaks TPAP with ${variant}, which is not supported: ${COMPATIBILITY_HINT}`)
+
+/** Implements TPAP: a SPAKE2+ login in which both sides prove that they know the password, then AES-CCM requests. */
+export function tpapHandshake(link: TransportContext): Handshake {
+  const pause = new LoginBackoff(() => link.runtime.monoMs())
+  return async (signal) => {
+    const offered = await askOffer(link.endpoint, signal)
+    if (!offered.ok) return offered
+    const passcode = passcodeFor(link, offered.value)
+    if (!passcode.ok) return passcode
+    const attempt = `${offered.value.mac} ${passcode.value.of({})}`
+    const paused = pause.holds(attempt)
+    if (paused !== undefined)
+      return handshakeFailure('denied', `${paused} (if the account is right, ${COMPATIBILITY_HINT})`)
+    const session = await logIn(link, offered.value, passcode.value, signal)
+    if (session.ok) pause.accepted()
+    else if (session.cause === 'denied') pause.refused(attempt)
+    return session
+  }
+}
+
+function postLogin(endpoint: Endpoint, params: object, signal: AbortSignal) {
+  const body = Buffer.from(JSON.stringify({ method: 'login', params }))
+  return post(endpoint, '/', body, { 'Content-Type': 'application/json' }, signal)
+}
+
+/** Queries the device's login options. This request is anonymous and does not count as a login attempt. */
+async function askOffer(endpoint: Endpoint, signal: AbortSignal): Promise<Step<Offer>> {
+  const first = parseFirstReply(await postLogin(endpoint, { sub_method: 'discover' }, signal), 'TPAP')
+  if (!first.ok) return first
+  const answer = envelope.safeParse(first.value).data
+  if (answer?.error_info?.lockedMinute) return denial(answer)
+  const value = offer.safeParse(answer?.result).data
+  if (value === undefined) return handshakeFailure('foreign', 'it does not offer TPAP')
+  return value.tpap.tls === 0 ? { ok: true, value } : unsupported('TLS')
+}
+
+function passcodeFor({ account }: TransportContext, { mac, tpap }: Offer): Step<Passcode> {
+  if (tpap.pake.includes(PAKE_UNBOUND))
+    return { ok: true, value: { type: 'default_userpw', of: () => defaultPasscode(mac) } }
+  if (!tpap.pake.some((kind) => PAKE_ACCOUNT.includes(kind))) return unsupported('a login other than by password')
+  const own = account.bestGuess()
+  if (typeof own === 'string') return handshakeFailure('denied', `it is bound to an account, and ${own}`)
+  return { ok: true, value: { type: 'userpw', of: (storedAs) => accountPasscode(own, storedAs, mac) } }
+}
+
+function denial({ error_code: code, error_info: info }: z.output<typeof envelope>): ExchangeFailure {
+  const what = info?.lockedMinute
+    ? `it refuses every login for ${info.lockedMinute} min, after too many failed ones`
+    : `it refuses the username and password with error ${code} (if the account is right, ${COMPATIBILITY_HINT})`
+  return handshakeFailure('denied', what)
+}
+
+async function loginStep<T>(
+  endpoint: Endpoint,
+  step: 'pake_register' | 'pake_share',
+  params: object,
+  shape: z.ZodType<T>,
+  signal: AbortSignal,
+): Promise<Step<T>> {
+  const reply = await postLogin(endpoint, { sub_method: step, ...params }, signal)
+  if (!reply.ok) return handshakeFailure(reply.cause, reply.what)
+  const answer = envelope.safeParse(parseJson(reply.body.toString())).data
+  if (answer !== undefined && answer.error_code !== 0) {
+    // Firmware rejects a proof with various codes, and may count each rejection towards a lockout.
+    const counts = step === 'pake_share' || LOGIN_REFUSED.includes(answer.error_code)
+    return counts ? denial(answer) : unsupported(`a login that fails with error ${answer.error_code}`)
+  }
+  const value = shape.safeParse(answer?.result).data
+  return value === undefined ? unsupported(`an unknown response to ${step}`) : { ok: true, value }
+}
+
+async function logIn(
+  { endpoint, runtime }: TransportContext,
+  { tpap }: Offer,
+  passcode: Passcode,
+  signal: AbortSignal,
+): Promise<Step<Session>> {
+  const random = runtime.randomBytes(32)
+  const registration = {
+    username: tpap.user_hash_type === 1 ? hash('sha256', 'admin').toUpperCase() : hash('md5', 'admin'),
+    user_random: random.toString('base64'),
+    cipher_suites: [SUITE_P256_SHA256],
+    encryption: [CIPHER],
+    passcode_type: passcode.type,
+    stok: null,
+  }
+  const registered = await loginStep(endpoint, 'pake_register', registration, challenge, signal)
+  if (!registered.ok) return registered
+  const asked = registered.value
+  if (asked.cipher_suites !== SUITE_P256_SHA256 || asked.encryption !== CIPHER) return unsupported('another cipher')
+  const secret = passcode.of(asked.extra_crypt ?? {})
+  if (secret === undefined) return unsupported('another form of password hash')
+  const w = await promisify(pbkdf2)(secret, asked.dev_salt, asked.iterations, 80, 'sha256')
+  const proof = prove({
+    context: hash('sha256', Buffer.concat([Buffer.from('PAKE V1'), random, asked.dev_random]), 'buffer'),
+    w0: w.subarray(0, 40),
+    w1: w.subarray(40),
+    x: runtime.randomBytes(40),
+    verifierShare: asked.dev_share,
+  })
+  if (proof === undefined) return handshakeFailure('garbage', 'its share of the TPAP key is invalid')
+  const share = {
+    user_share: proof.share.toString('base64'),
+    user_confirm: proof.confirm.toString('base64'),
+    // The nonce requests a certificate that only identifies the manufacturer. The certificate is ignored.
+    dac_nonce: tpap.dac ? runtime.randomBytes(32).toString('base64') : undefined,
+  }
+  const granted = await loginStep(endpoint, 'pake_share', share, grant, signal)
+  if (!granted.ok) return granted
+  const { dev_confirm: confirm, sessionId, stok, start_seq: firstSeq } = granted.value
+  if (confirm.length !== proof.verifierConfirm.length || !timingSafeEqual(confirm, proof.verifierConfirm)) {
+    return handshakeFailure('denied', 'it accepted the login, but cannot prove that it knows the password')
+  }
+  const id = sessionId || stok
+  if (!id) return unsupported('an unknown response to pake_share')
+  const request = requester(endpoint, `/stok=${id}/ds`, proof.sharedKey, firstSeq)
+  return { ok: true, value: { timeoutSeconds: DEFAULT_TIMEOUT_SECONDS, request } }
+}
+
+/**
+ * Returns the function that sends requests. A message consists of a sequence number, the ciphertext and the tag. The
+ * nonce ends with the sequence number.
+ */
+function requester(endpoint: Endpoint, path: string, sharedKey: Buffer, firstSeq: number): Session['request'] {
+  const derive = (name: string, length: number) =>
+    Buffer.from(hkdfSync('sha256', sharedKey, `tp-kdf-salt-aes128-${name}`, `tp-kdf-info-aes128-${name}`, length))
+  const key = derive('key', 16)
+  const nonceStart = derive('iv', 8)
+  const nonceOf = (message: Buffer) => Buffer.concat([nonceStart, message.subarray(0, 4)])
+  let nextSeq = firstSeq
+  return async (question, signal, mayLeave) => {
+    const seq = nextSeq++ >>> 0
+    const head = Buffer.alloc(4)
+    head.writeUInt32BE(seq)
+    const cipher = createCipheriv('aes-128-ccm', key, nonceOf(head), { authTagLength: TAG_BYTES })
+    const body = Buffer.concat([head, cipher.update(question), cipher.final(), cipher.getAuthTag()])
+    const reply = await post(endpoint, path, body, { 'Content-Type': 'application/octet-stream' }, signal, mayLeave)
+    if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
+    // An unencrypted reply is never accepted, even if it reports success.
+    const clear = envelope.safeParse(parseJson(reply.body.toString())).data
+    if (reply.status !== 200 || clear !== undefined) {
+      return requestFailure(
+        'session-lost',
+        `it returned error ${clear?.error_code ?? reply.status} for a request in an open session`,
+      )
+    }
+    const text = decrypt(key, nonceOf(reply.body), reply.body.subarray(4))
+    if (text === undefined) return requestFailure('garbage', 'its reply cannot be decrypted')
+    const isOlder = ((reply.body.readUInt32BE() - seq) | 0) < 0
+    return isOlder
+      ? requestFailure('garbage', 'its reply belongs to an earlier request')
+      : { ok: true, text, via: 'tpap' }
+  }
+}
+
+function decrypt(key: Buffer, nonce: Buffer, sealed: Buffer): string | undefined {
+  try {
+    const decipher = createDecipheriv('aes-128-ccm', key, nonce, { authTagLength: TAG_BYTES })
+    decipher.setAuthTag(sealed.subarray(-TAG_BYTES))
+    return Buffer.concat([decipher.update(sealed.subarray(0, -TAG_BYTES)), decipher.final()]).toString()
+  } catch {
+    return undefined
+  }
+}

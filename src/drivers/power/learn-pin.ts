@@ -1,0 +1,34 @@
+import { once } from 'node:events'
+import { isIP } from 'node:net'
+import { connect, type TLSSocket } from 'node:tls'
+import type { DeviceOutcome } from '../../ports/power-device.ts'
+import { failed } from './verified-device.ts'
+
+const CONNECT_WITHIN_MS = 15_000
+
+/**
+ * Returns the fingerprint to pin on first use. A certificate from a known authority is not pinned, so that it can be
+ * renewed.
+ */
+export async function fetchCertificatePin(
+  host: string,
+  port: number,
+): Promise<DeviceOutcome<{ fingerprint: string } | undefined>> {
+  let socket: TLSSocket | undefined
+  try {
+    socket = connect({ host, port, servername: isIP(host) ? undefined : host, rejectUnauthorized: false })
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(CONNECT_WITHIN_MS) })
+    return {
+      ok: true,
+      value: socket.authorized ? undefined : { fingerprint: socket.getPeerCertificate().fingerprint256 },
+    }
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    return failed(
+      'unreachable',
+      `No HTTPS connection to ${host} on port ${port} (${code === 'ABORT_ERR' ? 'timeout' : code}).`,
+    )
+  } finally {
+    socket?.destroy()
+  }
+}

@@ -1,0 +1,166 @@
+import { NutConnection } from '../../../clients/nut/connection.ts'
+import type { NutFailure, NutOutcome } from '../../../clients/nut/protocol.ts'
+import { sanitizeLine } from '../../../core/visible.ts'
+import type {
+  DeviceErrorCode,
+  DeviceIdentity,
+  DeviceOutcome,
+  OutletReading,
+  PowerDevice,
+} from '../../../ports/power-device.ts'
+import {
+  type DeviceCall,
+  type DeviceProtocol,
+  DONE,
+  deviceText,
+  failed,
+  type SwitchCommand,
+  VerifiedDevice,
+} from '../verified-device.ts'
+import type { NutOutletSettings } from './driver.ts'
+
+// This driver is based on docs/nut-names.txt, server/netinstcmd.c, server/netuser.c and drivers/snmp-ups.c in NUT
+// 2.8.5.
+
+/** Outlet 0 and commands without a number are excluded, because they switch the whole device. */
+const OFF_COMMAND = /^outlet\.((?:group\.)?[1-9]\d*)\.load\.off$/
+
+const CODES: Readonly<Record<NutFailure, DeviceErrorCode>> = {
+  unreachable: 'unreachable',
+  timeout: 'timeout',
+  tls: 'unreachable',
+  broken: 'malformed-answer',
+  'access-denied': 'credentials-refused',
+  'unknown-ups': 'refused',
+  'data-stale': 'unreachable',
+  'driver-not-connected': 'unreachable',
+  'not-supported': 'not-supported',
+  refused: 'refused',
+}
+
+/**
+ * Matches the reliable outlet states, including the variants of the bcmxcp driver, whose older versions write `On` and
+ * `Off`. Any other state, such as `pendingOn`, `cycling`, `lockon` or `failed and closed`, counts as unknown.
+ */
+const STATUS = /^(on|off)(?:\/closed|\/open| with pending)?$/
+
+type Variables = ReadonlyMap<string, string | undefined>
+
+export function createNutOutlets(name: string, settings: NutOutletSettings): PowerDevice {
+  const facts = { name, driver: 'nut', address: `${settings.upsName}@${settings.server}`, timing: settings }
+  return new VerifiedDevice(facts, new NutProtocol(settings))
+}
+
+/**
+ * Switches outlets through upsd, which serves its driver's last poll (up to 30 s old by default) and cannot be made to
+ * poll again. After a command, an outlet is therefore unknown until its state changes, or until enough time has passed
+ * for a poll to confirm it or mark it stale.
+ */
+class NutProtocol implements DeviceProtocol {
+  readonly #settings: NutOutletSettings
+  readonly #unconfirmed = new Map<string, { readonly status: string | undefined; readonly untilMs: number }>()
+  #variables: Variables = new Map()
+  #commands: ReadonlySet<string> = new Set()
+
+  constructor(settings: NutOutletSettings) {
+    this.#settings = settings
+  }
+
+  async look(call: DeviceCall, only?: string): Promise<DeviceOutcome<DeviceIdentity>> {
+    const { upsName, server, checkLogin } = this.#settings
+    const listed = await this.#withConnection(call, (upsd) => this.#list(upsd, checkLogin && only === undefined))
+    if (!listed.ok) return listed
+    const outlets = [...this.#commands]
+      .flatMap((command) => OFF_COMMAND.exec(command)?.[1] ?? [])
+      .filter((outlet) => this.#commands.has(`outlet.${outlet}.load.on`))
+      .sort((one, other) => one.length - other.length || (one < other ? -1 : 1))
+      .map((outlet) => this.#reading(outlet))
+    if (outlets.length === 0)
+      return failed('refused', 'it has no outlet that can be switched off and on: see `upscmd -l`')
+    const model = this.#first('device.model', 'ups.model') ?? 'NUT device'
+    const deviceId = this.#first('device.serial', 'ups.serial', 'device.macaddr') ?? `${model} ${upsName}@${server}`
+    return { ok: true, value: { deviceId, model, firmware: this.#first('ups.firmware'), transport: 'NUT', outlets } }
+  }
+
+  async switch({ outlet, state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
+    const sent = await this.#instantCommand(call, `outlet.${outlet}.load.${state}`)
+    if (sent.ok || sent.error.mayHaveLanded) {
+      const untilMs = performance.now() + this.#settings.verifyWithin
+      this.#unconfirmed.set(outlet, { status: this.#first(`outlet.${outlet}.status`), untilMs })
+    }
+    return sent
+  }
+
+  /**
+   * Arms the timer if `timer` is set. It is opt-in because NUT passes the delay on unchanged and not every model reads
+   * it as seconds.
+   */
+  async arm(outlet: string, seconds: number, call: DeviceCall): Promise<DeviceOutcome<void>> {
+    if (!this.#settings.timer) return failed('not-supported', '`timer` is not set')
+    return this.#instantCommand(call, `outlet.${outlet}.load.on.delay`, String(seconds))
+  }
+
+  disarm(outlet: string, call: DeviceCall): Promise<DeviceOutcome<void>> {
+    return this.arm(outlet, -1, call)
+  }
+
+  async #list(upsd: NutConnection, logsIn: boolean): Promise<DeviceOutcome<void>> {
+    const { upsName } = this.#settings
+    // upsd checks a password only when it is used, and LOGIN is the only use that does not affect the device.
+    const login = logsIn ? await upsd.ask('LOGIN', upsName) : undefined
+    if (login?.ok === false && login.code === 'access-denied') {
+      return failed(
+        'credentials-refused',
+        'upsd refuses the login: check the password, and that the user has `upsmon secondary`',
+      )
+    }
+    const variables = await upsd.list('VAR', upsName)
+    if (!variables.ok) return failureOf(variables)
+    const commands = await upsd.list('CMD', upsName)
+    if (!commands.ok) return failureOf(commands)
+    this.#variables = new Map(variables.value.map(([, , name = '', value]) => [name, value]))
+    this.#commands = new Set(commands.value.map(([, , name = '']) => name))
+    return DONE
+  }
+
+  #first(...names: readonly string[]): string | undefined {
+    return names.map((name) => deviceText(this.#variables.get(name))).find((value) => value !== undefined)
+  }
+
+  #reading(outlet: string): OutletReading {
+    const status = this.#first(`outlet.${outlet}.status`)
+    const doubt = this.#unconfirmed.get(outlet)
+    if (doubt !== undefined && (doubt.status !== status || performance.now() >= doubt.untilMs))
+      this.#unconfirmed.delete(outlet)
+    const alias = this.#first(`outlet.${outlet}.desc`, `outlet.${outlet}.name`)
+    const state = STATUS.exec(status?.toLowerCase() ?? '')?.[1]
+    if (this.#unconfirmed.has(outlet) || (state !== 'on' && state !== 'off')) return { outlet, alias, state: 'unknown' }
+    const watts = Number(this.#first(`outlet.${outlet}.realpower`))
+    return { outlet, alias, state, watts: Number.isFinite(watts) && watts >= 0 ? watts : undefined }
+  }
+
+  #instantCommand(call: DeviceCall, ...words: readonly string[]): Promise<DeviceOutcome<void>> {
+    return this.#withConnection(call, async (upsd) => {
+      if (call.mayLeave?.() === false) return failed('timeout', 'the command could not be sent in time')
+      const sent = await upsd.ask('INSTCMD', this.#settings.upsName, ...words)
+      // If the connection is still open, upsd replied with ERR and did not forward the command.
+      return sent.ok ? DONE : failureOf(sent, upsd.closed)
+    })
+  }
+
+  async #withConnection(
+    { signal }: DeviceCall,
+    work: (upsd: NutConnection) => Promise<DeviceOutcome<void>>,
+  ): Promise<DeviceOutcome<void>> {
+    const { server: host, upsName: name, timeout } = this.#settings
+    const opened = await NutConnection.open({ ...this.#settings, name, host }, timeout, signal)
+    const outcome = opened.ok ? await work(opened.value).finally(() => opened.value.close()) : failureOf(opened)
+    return outcome.ok || !signal.aborted
+      ? outcome
+      : failed('aborted', 'the call was cancelled', outcome.error.mayHaveLanded)
+  }
+}
+
+function failureOf({ code, sentence }: NutOutcome<never> & { ok: false }, mayHaveLanded = false): DeviceOutcome<never> {
+  return failed(CODES[code], sanitizeLine(sentence.replace(/\.$/, '')), mayHaveLanded)
+}

@@ -1,0 +1,55 @@
+import { z } from 'zod'
+import { networkAddress, port, secret } from '../../../config/values.ts'
+import { pinning } from '../../../io/tls/pinning.ts'
+import type { PowerDriver } from '../../../ports/power-device.ts'
+import { slowestCommandMs, timingKeys } from '../timing.ts'
+
+const { timeout, verifyWithin } = timingKeys('5s', '60s')
+
+const schema = z.strictObject({
+  server: networkAddress().describe('The address of the upsd server. It must not run on a host that it switches.'),
+  port: port().default(3493).describe('TCP port of upsd.'),
+  upsName: z
+    .string()
+    .regex(/^[\w.-]{1,64}$/, 'the name of a device at upsd is expected, such as pdu')
+    .describe('The name of the PDU or UPS at upsd: `upsc -l` lists them.'),
+  username: z
+    .string({ error: 'a user of upsd.users is expected' })
+    .regex(/^[^\p{Cc}]+$/u, 'one line of text is expected')
+    .describe('A user of upsd.users whose `instcmds` allow `outlet.N.load.off` and `outlet.N.load.on`.'),
+  password: secret().describe('Its password.'),
+  checkLogin: z
+    .boolean()
+    .default(true)
+    .describe(
+      'Log in at each check, so that a wrong password is reported before it is needed. The user needs `upsmon secondary`.',
+    ),
+  timer: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Use `outlet.N.load.on.delay` as the timer in the device. Enable this only for models on which it takes seconds and -1 cancels it.',
+    ),
+  tls: pinning().optional(),
+  timeout,
+  verifyWithin: verifyWithin.describe(
+    "How long upsd may take to report a new state or a lost device. Make it longer than the `pollfreq` of NUT's driver.",
+  ),
+})
+
+export type NutOutletSettings = z.output<typeof schema>
+
+/** The power driver for the switched outlets of a PDU or UPS, using the instant commands of Network UPS Tools. */
+export const nutDriver = {
+  driver: 'nut',
+  schema,
+  addressing: ({ server }) => ({ outlet: 'required', hub: String(server) }),
+  endpoint: ({ upsName, server, port }) => `${upsName}@${server}:${port}`,
+  secretInClear: ({ server, tls }) =>
+    tls
+      ? undefined
+      : { to: server, how: 'to upsd without TLS', remedy: 'Give upsd a certificate, and set `tls` here.' },
+  slowestCommandMs,
+  create: async (name, settings) => (await import('./device.ts')).createNutOutlets(name, settings),
+  setup: async () => (await import('./setup.ts')).setup,
+} satisfies PowerDriver<NutOutletSettings>

@@ -1,0 +1,47 @@
+import { NutConnection } from '../../../clients/nut/connection.ts'
+import type { DeviceOutcome, DeviceSetup } from '../../../ports/power-device.ts'
+import { deviceText, failed } from '../verified-device.ts'
+
+const DEFAULT_PORT = 3493
+const TIMEOUT_MS = 10_000
+
+export const setup: DeviceSetup = {
+  name: 'pdu',
+  login: {
+    variable: 'NUT_PASSWORD',
+    secret: 'password',
+    needed: 'with-username',
+    hint: 'Name a user of upsd.users with --username.',
+  },
+  numbering: 'Outlets count from 1, as in NUT: outlet.1 is outlet 1.',
+  /** The address is `NAME@SERVER`, as for upsc. The name may be omitted if the server has only one device. */
+  async section({ address, port, username, secret, overrides }) {
+    if (username === undefined)
+      return failed('credentials-refused', 'upsd switches outlets only for a user with a password.')
+    const at = address.indexOf('@')
+    const server = address.slice(at + 1)
+    const given = at < 0 ? overrides.upsName : address.slice(0, at)
+    const found = given === undefined ? await onlyDevice(server, port) : undefined
+    if (found?.ok === false) return found
+    return {
+      ok: true,
+      value: [
+        { key: 'server', value: server, comment: 'upsd must not run on a host that it switches' },
+        { key: 'port', value: port },
+        { key: 'upsName', value: given ?? found?.value },
+        { key: 'username', value: username },
+        { key: 'password', value: secret },
+      ],
+    }
+  },
+}
+
+async function onlyDevice(host: string, port = DEFAULT_PORT): Promise<DeviceOutcome<string>> {
+  const opened = await NutConnection.open({ name: host, host, port, upsName: '' }, TIMEOUT_MS)
+  const rows = opened.ok ? await opened.value.list('UPS').finally(() => opened.value.close()) : opened
+  if (!rows.ok) return failed('unreachable', rows.sentence)
+  const names = rows.value.flatMap(([, name]) => deviceText(name) ?? [])
+  if (names[0] === undefined) return failed('refused', `upsd at ${host} has no device.`)
+  if (names.length === 1) return { ok: true, value: names[0] }
+  return failed('refused', `upsd at ${host} has ${names.join(', ')}. Name one, such as ${names[0]}@${host}.`)
+}

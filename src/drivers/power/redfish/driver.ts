@@ -1,0 +1,43 @@
+import { z } from 'zod'
+import { networkAddress, port, secret } from '../../../config/values.ts'
+import { pinning } from '../../../io/tls/pinning.ts'
+import type { PowerDriver } from '../../../ports/power-device.ts'
+import { slowestCommandMs, timingKeys } from '../timing.ts'
+
+const schema = z
+  .strictObject({
+    address: networkAddress().describe('Host name or IP address of the BMC, not of the host.'),
+    port: port().optional().describe('TCP port of its web interface: 443, or 80 without https.'),
+    https: z.boolean().default(true).describe('false sends the password in the clear. Meant for virtual BMCs.'),
+    tls: pinning().optional(),
+    username: z
+      .string()
+      .regex(/^[^:]+$/, 'a user name without a colon is expected')
+      .describe('A user of the BMC who may control power, such as one with the role Operator.'),
+    password: secret().describe('Password of that user.'),
+    system: z
+      .union([z.string().min(1), z.int()])
+      .transform(String)
+      .optional()
+      .describe('The id of the system, such as System.Embedded.1. Needed only if the BMC manages several.'),
+    ...timingKeys('15s', '30s'),
+  })
+  .refine(({ https, tls }) => https || tls === undefined, { error: 'tls has no effect without https', path: ['tls'] })
+
+export type RedfishSettings = z.output<typeof schema>
+
+const portOf = ({ port, https }: RedfishSettings): number => port ?? (https ? 443 : 80)
+
+/** The power driver for one server, using the Redfish API of its BMC. */
+export const redfishDriver = {
+  driver: 'redfish',
+  schema,
+  addressing: () => ({ outlet: 'none' }),
+  endpoint: (settings) => `${settings.address}:${portOf(settings)} ${settings.system ?? ''}`.trim(),
+  secretInClear: ({ address, https }) =>
+    https ? undefined : { to: address, how: 'over plain HTTP', remedy: 'Remove `https: false`.' },
+  slowestCommandMs,
+  create: async (name, settings) =>
+    (await import('./device.ts')).createRedfish(name, { ...settings, port: portOf(settings) }),
+  setup: async () => (await import('./setup.ts')).setup,
+} satisfies PowerDriver<RedfishSettings>

@@ -1,0 +1,61 @@
+import { isNetworkAddress } from '../../../config/values.ts'
+import type { DeviceOutcome, DeviceSetup, FoundDevice, SearchedNetwork } from '../../../ports/power-device.ts'
+import { fetchCertificatePin } from '../learn-pin.ts'
+import { searchByUdp } from '../udp-search.ts'
+import { failed } from '../verified-device.ts'
+
+const SEARCH_TARGET = 'urn:dmtf-org:service:redfish-rest:1'
+
+export const setup: DeviceSetup = {
+  name: 'bmc',
+  login: {
+    variable: 'BMC_PASSWORD',
+    usernameVariable: 'BMC_USERNAME',
+    secret: 'password',
+    needed: 'with-username',
+    hint: 'Name a user of the BMC with --username.',
+  },
+  async section({ address, port, username, secret, overrides }) {
+    if ((username ?? overrides.username) === undefined) return failed('credentials-refused', 'Redfish needs a login.')
+    // An invalid address is reported later, by schema validation.
+    const learns = overrides.tls === undefined && overrides.https !== false && isNetworkAddress(address)
+    const pin = learns ? await fetchCertificatePin(address, Number(overrides.port ?? port ?? 443)) : undefined
+    if (pin?.ok === false) return pin
+    const value = [
+      { key: 'address', value: address },
+      { key: 'port', value: port },
+      { key: 'username', value: username },
+      { key: 'password', value: secret },
+      { key: 'tls', value: pin?.value, comment: 'trusted on first use: compare it with the certificate in the BMC' },
+    ]
+    return { ok: true, value }
+  },
+  search,
+}
+
+/** Searches by SSDP, based on rfSsdpServer.py in DMTF's Redfish-Mockup-Server 1.2.6. */
+async function search({ bindAddress, ssdp, waitMs }: SearchedNetwork): Promise<DeviceOutcome<readonly FoundDevice[]>> {
+  if (ssdp === undefined) return { ok: true, value: [] }
+  const { address, port } = ssdp
+  const question = `M-SEARCH * HTTP/1.1\r\nHOST: ${address}:${port}\r\nMAN: "ssdp:discover"\r\nMX: 1\r\nST: ${SEARCH_TARGET}\r\n\r\n`
+  return searchByUdp({
+    what: 'Redfish services',
+    bindAddress,
+    address,
+    waitMs,
+    questions: [{ port, datagram: Buffer.from(question) }],
+    read(datagram, from): FoundDevice[] {
+      const header = (name: string) => new RegExp(`^${name}: *(.*)`, 'im').exec(datagram.toString())?.[1] ?? ''
+      // Some televisions and bridges respond to every search.
+      if (!header('ST').startsWith(SEARCH_TARGET)) return []
+      return [
+        {
+          address: from.address,
+          model: 'BMC',
+          protocol: 'Redfish',
+          port: Number(URL.parse(header('AL'))?.port) || undefined,
+        },
+      ]
+    },
+  })
+}

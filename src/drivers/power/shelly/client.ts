@@ -1,0 +1,97 @@
+import { hash, randomBytes } from 'node:crypto'
+import type { z } from 'zod'
+import type { DeviceOutcome } from '../../../ports/power-device.ts'
+import { basicAuthorization, httpRequest, httpsPortOf, jsonOf, originOf } from '../http-request.ts'
+import type { DeviceCall } from '../verified-device.ts'
+import type { ShellySettings } from './driver.ts'
+
+export type ResolvedSettings = ShellySettings & { readonly port: number }
+
+/**
+ * An HTTP client for one Shelly. It answers the latest challenge: basic authentication on Gen 1, and digest since Gen
+ * 2.
+ */
+export class ShellyClient {
+  readonly #settings: ResolvedSettings
+  #challenge = ''
+  #uses = 0
+  /** Whether digest authentication is required. Once it is, the password itself is never sent to this address. */
+  #requiresDigest: boolean
+
+  constructor(settings: ResolvedSettings) {
+    this.#settings = settings
+    this.#requiresDigest = settings.digestOnly
+  }
+
+  /** Sends a GET request, or a POST request if `body` is given. */
+  async ask<T>(path: string, shape: z.ZodType<T>, call: DeviceCall, body?: object): Promise<DeviceOutcome<T>> {
+    let answer = await this.#send(path, call, body)
+    if (this.#settings.password === undefined) return jsonOf(answer, shape, call, 'it asks for a login: set `password`')
+    // A 401 follows the first request or an expired nonce. The request switched nothing, so it is safe to repeat.
+    if (answer.ok && answer.value.status === 401) {
+      this.#challenge = String(answer.value.headers['www-authenticate'] ?? 'Basic')
+      this.#requiresDigest ||= /^Digest /i.test(this.#challenge)
+      this.#uses = 0
+      answer = await this.#send(path, call, body)
+    }
+    return jsonOf(answer, shape, call, 'it refuses the login: check `password`')
+  }
+
+  /**
+   * Sends a request and follows the redirect to HTTPS that firmware 2.0 and later may send. Only the port is taken from
+   * the redirect, so the request never goes to another address. Without `tls`, the device's own certificate is not
+   * verified, which is no weaker than the configured plain HTTP.
+   */
+  async #send(path: string, call: DeviceCall, body?: object) {
+    const { address, https, tls } = this.#settings
+    const origin = originOf(address, this.#settings.port, https ? 'https' : 'http')
+    const answer = await this.#request({ origin, tls }, path, call, body)
+    const port = answer.ok && !https ? httpsPortOf(answer.value) : undefined
+    if (port === undefined) return answer
+    return this.#request({ origin: originOf(address, port, 'https'), tls: tls ?? { verify: false } }, path, call, body)
+  }
+
+  #request(
+    { origin, tls }: { origin: string; tls: ShellySettings['tls'] },
+    path: string,
+    call: DeviceCall,
+    body?: object,
+  ) {
+    const { timeout: timeoutMs } = this.#settings
+    const headers: Record<string, string> = body === undefined ? {} : { 'content-type': 'application/json' }
+    const authorization = this.#authorization(body === undefined ? 'GET' : 'POST', path)
+    if (authorization !== undefined) headers.authorization = authorization
+    const url = `${origin}${path}`
+    return httpRequest({ url, headers, tls, timeoutMs, body: body && JSON.stringify(body) }, call)
+  }
+
+  #authorization(method: string, uri: string): string | undefined {
+    const { username, password } = this.#settings
+    if (password === undefined || this.#challenge === '' || uri === '/shelly') return undefined
+    if (!this.#requiresDigest) return basicAuthorization(username, password.reveal())
+    this.#uses += 1
+    const request = { method, uri, count: this.#uses, cnonce: randomBytes(12).toString('hex') }
+    return digestAuthorization(this.#challenge, 'admin', password.reveal(), request)
+  }
+}
+
+type DigestRequest = { readonly method: string; readonly uri: string; readonly count: number; readonly cnonce: string }
+
+/** Builds a digest authorization header (RFC 7616) with SHA-256 and `qop=auth`, the only variant that Shelly uses. */
+export function digestAuthorization(
+  challenge: string,
+  username: string,
+  password: string,
+  request: DigestRequest,
+): string {
+  const { method, uri, count, cnonce } = request
+  const field = (name: string) => new RegExp(`\\b${name}="?([^",]*)`).exec(challenge)?.[1] ?? ''
+  const digest = (...parts: string[]) => hash('sha256', parts.join(':'))
+  const [realm, nonce] = [field('realm'), field('nonce')]
+  const nc = count.toString(16).padStart(8, '0')
+  const response = digest(digest(username, realm, password), nonce, nc, cnonce, 'auth', digest(method, uri))
+  const quoted = Object.entries({ username, realm, nonce, uri, cnonce, response }).map(
+    ([key, text]) => `${key}="${text}"`,
+  )
+  return `Digest ${quoted.join(', ')}, algorithm=SHA-256, qop=auth, nc=${nc}`
+}

@@ -1,0 +1,137 @@
+import { z } from 'zod'
+import {
+  type DeviceIdentity,
+  type DeviceOutcome,
+  type OutletReading,
+  type PowerDevice,
+  reportedFaults,
+} from '../../../ports/power-device.ts'
+import {
+  type DeviceCall,
+  type DeviceProtocol,
+  DONE,
+  deviceText,
+  failed,
+  type SwitchCommand,
+  VerifiedDevice,
+} from '../verified-device.ts'
+import { type ResolvedSettings, ShellyClient } from './client.ts'
+import { GEN_1, GEN_2, type Relay, type RelaySettings, type Setup } from './generations.ts'
+
+/** A state older than this is not written back, because someone may have turned the outlet on in the meantime. */
+const STATE_FRESH_MS = 2000
+
+const text = z.string().nullish().transform(deviceText)
+
+/** The response of `/shelly`, which every generation serves without a login. */
+const deviceInfo = z.object({
+  mac: z.string().regex(/^[0-9a-f]{12}$/i),
+  gen: z.int().default(1),
+  type: text,
+  model: text,
+  fw: text,
+  ver: text,
+})
+
+const PROTECTIONS = new Map([
+  ['overtemp', 'overheating'],
+  ['overpower', 'an overload'],
+  ['overcurrent', 'too much current'],
+  ['overvoltage', 'too high a voltage'],
+  ['undervoltage', 'too low a voltage'],
+])
+
+function faultsOf(errors: readonly string[], settings: RelaySettings | undefined): OutletReading['faults'] {
+  const trip = errors.map((error) => PROTECTIONS.get(error)).find((words) => words !== undefined)
+  const initial = settings?.initialState
+  const followsInput = initial === 'match_input' || initial === 'switch'
+  return reportedFaults({
+    tripped: trip && `it reports ${trip}`,
+    'auto-off': settings?.hasAutoOff && '"auto off" is enabled',
+    'stays-off': initial === 'off' ? 'it is set to start off' : followsInput && 'it is set to follow its input',
+  })
+}
+
+export function createShelly(name: string, settings: ResolvedSettings): PowerDevice {
+  const facts = { name, driver: 'shelly', address: settings.address, timing: settings }
+  return new VerifiedDevice(facts, new ShellyProtocol(new ShellyClient(settings)))
+}
+
+/**
+ * Controls a Shelly. Its timer toggles the relay, so on an outlet that is on it would cut power to a running host. The
+ * timer is therefore set only together with an OFF, and an ON succeeds only if no timer remains.
+ */
+class ShellyProtocol implements DeviceProtocol {
+  readonly #client: ShellyClient
+  #generation = GEN_2
+  #setup: Setup | undefined
+
+  constructor(client: ShellyClient) {
+    this.#client = client
+  }
+
+  async look(call: DeviceCall, only?: string): Promise<DeviceOutcome<DeviceIdentity>> {
+    const info = await this.#client.ask('/shelly', deviceInfo, call)
+    if (!info.ok) return info
+    const { mac, gen, type, model = type ?? 'Shelly', fw, ver: firmware = fw } = info.value
+    this.#generation = gen === 1 ? GEN_1 : GEN_2
+    if (only === undefined) {
+      const setup = await this.#generation.setup(this.#client, call)
+      if (!setup.ok) return setup
+      this.#setup = setup.value
+    }
+    const relays = await this.#generation.relays(this.#client, call)
+    if (!relays.ok) return relays
+    if (relays.value.length === 0) return failed('refused', `the ${model} has no relay, or is set up for a cover`)
+    const sharedName = relays.value.length === 1 ? this.#setup?.device : undefined
+    const outlets = relays.value.map(({ outlet, on, watts, errors }): OutletReading => {
+      const settings = this.#setup?.relays.get(outlet)
+      const faults = faultsOf(errors, settings)
+      return { outlet, state: on ? 'on' : 'off', watts, alias: settings?.name ?? sharedName, faults }
+    })
+    return { ok: true, value: { deviceId: mac.toUpperCase(), model, firmware, transport: `Gen ${gen}`, outlets } }
+  }
+
+  async switch(command: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
+    const sent = await this.#generation.set(this.#client, command, call)
+    if (!sent.ok) return sent
+    if (command.state === 'off') return DONE
+    const after = await this.#relay(command.outlet, call)
+    if (!after.ok) return failed(after.error.code, after.error.sentence, true)
+    if (!after.value.on || !after.value.hasTimer) return DONE
+    return failed(
+      'refused',
+      'it is on, but a timer in the device will turn it off again: disable "auto off" there',
+      true,
+    )
+  }
+
+  async arm(): Promise<DeviceOutcome<void>> {
+    return DONE
+  }
+
+  /** Cancels the timer by setting the current state again without one, because the API has no cancel call. */
+  async disarm(outlet: string, call: DeviceCall): Promise<DeviceOutcome<void>> {
+    const before = await this.#relay(outlet, call)
+    if (!before.ok) return before
+    if (!before.value.hasTimer) return DONE
+    const command = { outlet, state: before.value.on ? 'on' : 'off' } as const
+    const staleAtMs = performance.now() + STATE_FRESH_MS
+    const sent = await this.#generation.set(this.#client, command, {
+      ...call,
+      mayLeave: () => performance.now() < staleAtMs,
+    })
+    const after = sent.ok ? await this.#relay(outlet, call) : sent
+    if (!after.ok) return after
+    return after.value.hasTimer
+      ? failed('refused', 'its timer is still running: disable "auto on" and "auto off" there')
+      : DONE
+  }
+
+  async #relay(outlet: string, call: DeviceCall): Promise<DeviceOutcome<Relay>> {
+    const relays = await this.#generation.relays(this.#client, call)
+    if (!relays.ok) return relays
+    const relay = relays.value.find((each) => each.outlet === outlet)
+    return relay === undefined ? failed('no-such-outlet', 'it has no such outlet') : { ok: true, value: relay }
+  }
+}

@@ -1,0 +1,47 @@
+import { z } from 'zod'
+import { networkAddress, port, secret } from '../../../config/values.ts'
+import { pinning } from '../../../io/tls/pinning.ts'
+import type { PowerDriver } from '../../../ports/power-device.ts'
+import { slowestCommandMs, timingKeys } from '../timing.ts'
+
+const schema = z.strictObject({
+  address: networkAddress().describe('Host name or IP address of the Shelly. A DHCP reservation is advisable.'),
+  port: port().optional().describe('TCP port of its web interface: 80, or 443 with https.'),
+  https: z
+    .boolean()
+    .default(false)
+    .describe('Use HTTPS from the first request. Otherwise a redirect to HTTPS is followed.'),
+  tls: pinning().optional(),
+  username: z
+    .string()
+    .min(1)
+    .default('admin')
+    .describe('The user name. Only Gen 1 devices allow a name other than admin.'),
+  password: secret().optional().describe('Its password, if one is set.'),
+  digestOnly: z.boolean().default(false).describe('Never send the password itself, which only Gen 1 devices need.'),
+  ...timingKeys(),
+})
+
+export type ShellySettings = z.output<typeof schema>
+
+const portOf = ({ port, https }: ShellySettings): number => port ?? (https ? 443 : 80)
+
+/** The power driver for Shelly plugs and relays of every generation, using their local HTTP API. */
+export const shellyDriver = {
+  driver: 'shelly',
+  schema,
+  addressing: () => ({ outlet: 'required' }),
+  endpoint: (settings) => `${settings.address}:${portOf(settings)}`,
+  secretInClear: ({ address, password, https, digestOnly }) =>
+    password === undefined || https || digestOnly
+      ? undefined
+      : {
+          to: address,
+          how: 'over plain HTTP if the device is of Gen 1',
+          remedy: 'For Gen 2 and later, set `digestOnly: true`. For Gen 1, use this password nowhere else.',
+        },
+  slowestCommandMs,
+  create: async (name, settings) =>
+    (await import('./device.ts')).createShelly(name, { ...settings, port: portOf(settings) }),
+  setup: async () => (await import('./setup.ts')).setup,
+} satisfies PowerDriver<ShellySettings>

@@ -1,0 +1,140 @@
+import { z } from 'zod'
+import type { DeviceOutcome } from '../../../ports/power-device.ts'
+import { type DeviceCall, deviceText, failed, type SwitchCommand } from '../verified-device.ts'
+import type { ShellyClient } from './client.ts'
+
+// The state of a relay. This file is based on shelly-api-docs.shelly.cloud (Gen 2: Switch, Authentication) and on
+// aioshelly's recordings of a Plug S (firmware 1.14.0) and a Plus 1PM (1.1.0).
+
+export type Relay = {
+  readonly outlet: string
+  readonly on: boolean
+  readonly watts?: number
+  readonly hasTimer: boolean
+  /** The protections that have tripped, by their Gen 2 names, such as `overtemp`. */
+  readonly errors: readonly string[]
+}
+
+export type RelaySettings = {
+  readonly name?: string
+  /** The state that the relay takes after a power loss. The values differ between generations. */
+  readonly initialState?: string
+  readonly hasAutoOff: boolean
+}
+
+/** The settings made in the app: the name of the device, and the settings of each relay by outlet. */
+export type Setup = { readonly device?: string; readonly relays: ReadonlyMap<string, RelaySettings> }
+
+/** The operations that differ between the Gen 1 and Gen 2 APIs. */
+export interface Generation {
+  relays(client: ShellyClient, call: DeviceCall): Promise<DeviceOutcome<readonly Relay[]>>
+  setup(client: ShellyClient, call: DeviceCall): Promise<DeviceOutcome<Setup>>
+  set(client: ShellyClient, command: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<unknown>>
+}
+
+const watts = z.number().nonnegative().optional().catch(undefined)
+const named = z.object({ name: z.string().nullish().transform(deviceText) })
+
+const optionalText = z.string().optional().catch(undefined)
+const flag = z.boolean().catch(false)
+
+const relay = z.object({
+  ison: z.boolean(),
+  has_timer: z.boolean().default(false),
+  overpower: flag,
+  overtemperature: flag,
+})
+const gen1Relays = z
+  .object({
+    relays: z.array(relay).default([]),
+    overtemperature: flag,
+    meters: z.array(z.object({ power: watts, is_valid: z.boolean().optional(), total: watts })).catch([]),
+  })
+  .transform(({ relays, meters, overtemperature: isHot }) =>
+    relays.map(({ ison, has_timer, overpower, overtemperature }, index): Relay => {
+      const meter = meters.length === relays.length ? meters[index] : undefined
+      // A model without a meter reports a constant and no energy total. Treating its 0 W as a reading would block
+      // recovery.
+      const measures = meter?.total !== undefined && meter.is_valid !== false
+      const errors = [...(isHot || overtemperature ? ['overtemp'] : []), ...(overpower ? ['overpower'] : [])]
+      return { outlet: String(index), on: ison, hasTimer: has_timer, errors, watts: measures ? meter.power : undefined }
+    }),
+  )
+const gen1RelaySettings = named
+  .extend({ default_state: optionalText, auto_off: z.number().catch(0) })
+  .transform(({ name, default_state, auto_off }) => ({ name, initialState: default_state, hasAutoOff: auto_off > 0 }))
+const gen1Setup = named.extend({ relays: z.array(gen1RelaySettings).default([]) }).transform(({ name, relays }) => {
+  return { device: name, relays: new Map(relays.map((each, index) => [String(index), each])) }
+})
+
+export const GEN_1: Generation = {
+  relays: (client, call) => client.ask('/status', gen1Relays, call),
+  setup: (client, call) => client.ask('/settings', gen1Setup, call),
+  set: (client, { outlet, state, onAfterSeconds }, call) => {
+    const timer = onAfterSeconds === undefined ? '' : `&timer=${onAfterSeconds}`
+    return client.ask(`/relay/${outlet}?turn=${state}${timer}`, relay, call)
+  },
+}
+
+const frame = z.union([
+  z.object({ error: z.object({ code: z.number(), message: z.string().optional() }) }),
+  z.object({ result: z.record(z.string(), z.unknown()) }),
+])
+type Components = Readonly<Record<string, unknown>>
+
+async function rpc(
+  client: ShellyClient,
+  method: string,
+  call: DeviceCall,
+  params?: object,
+): Promise<DeviceOutcome<Components>> {
+  const answer = await client.ask('/rpc', frame, call, { id: 1, method, params })
+  if (!answer.ok) return answer
+  if ('result' in answer.value) return { ok: true, value: answer.value.result }
+  const { code, message } = answer.value.error
+  return failed('refused', `it refuses ${method}: ${deviceText(message) ?? code}`, call.mayLeave !== undefined)
+}
+
+/** Returns the `switch:N` components that match the shape, each paired with its N. */
+function switches<T>(components: Components, shape: z.ZodType<T>): [string, T][] {
+  return Object.entries(components).flatMap(([key, component]) => {
+    const id = /^switch:(\d{1,3})$/.exec(key)?.[1]
+    const value = id === undefined ? undefined : shape.safeParse(component).data
+    return id === undefined || value === undefined ? [] : [[id, value]]
+  })
+}
+
+const switchStatus = z.object({
+  output: z.boolean(),
+  apower: watts,
+  timer_duration: z.number().nullish(),
+  errors: z.array(z.string()).catch([]),
+  source: optionalText,
+})
+const switchSettings = named
+  .extend({ initial_state: optionalText, auto_off: flag })
+  .transform(({ name, initial_state, auto_off }) => ({ name, initialState: initial_state, hasAutoOff: auto_off }))
+const system = z.object({ device: named })
+
+export const GEN_2: Generation = {
+  async relays(client, call) {
+    const status = await rpc(client, 'Shelly.GetStatus', call)
+    if (!status.ok) return status
+    const relays = switches(status.value, switchStatus).map(
+      ([outlet, { output, apower, timer_duration, errors, source }]) => {
+        // The error clears when the device has cooled down, but `source` still names what turned the relay off.
+        const causes = output || source === undefined ? errors : [...errors, source]
+        return { outlet, on: output, errors: causes, watts: apower, hasTimer: (timer_duration ?? 0) > 0 }
+      },
+    )
+    return { ok: true, value: relays }
+  },
+  async setup(client, call) {
+    const config = await rpc(client, 'Shelly.GetConfig', call)
+    if (!config.ok) return config
+    const relays = new Map(switches(config.value, switchSettings))
+    return { ok: true, value: { device: system.safeParse(config.value.sys).data?.device.name, relays } }
+  },
+  set: (client, { outlet, state, onAfterSeconds }, call) =>
+    rpc(client, 'Switch.Set', call, { id: Number(outlet), on: state === 'on', toggle_after: onAfterSeconds }),
+}

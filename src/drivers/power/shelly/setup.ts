@@ -1,0 +1,64 @@
+import { isNetworkAddress } from '../../../config/values.ts'
+import { parseJsonObject } from '../../../core/json.ts'
+import { httpCall } from '../../../io/http-client/call.ts'
+import type { DeviceSetup, SetupTarget } from '../../../ports/power-device.ts'
+import { httpsPortOf, originOf } from '../http-request.ts'
+import { fetchCertificatePin } from '../learn-pin.ts'
+import { searchMdns } from '../mdns.ts'
+
+const PROBE_WITHIN_MS = 5000
+
+export const setup: DeviceSetup = {
+  name: 'shelly',
+  login: {
+    variable: 'SHELLY_PASSWORD',
+    secret: 'password',
+    needed: 'on-demand',
+    hint: 'Put its password into SHELLY_PASSWORD.',
+  },
+  numbering: 'Outlets count from 0: a plug, or output O1 of a relay, is outlet 0.',
+  async section(target) {
+    const { address, username, secret, overrides } = target
+    const { port, https, tls, generation } = await webInterfaceOf(target)
+    const value = [
+      { key: 'address', value: address },
+      { key: 'port', value: port },
+      { key: 'https', value: https },
+      { key: 'tls', value: tls, comment: 'the certificate as first seen' },
+      { key: 'username', value: username },
+      { key: 'password', value: secret, example: '{ env: SHELLY_PASSWORD }' },
+      { key: 'digestOnly', value: (generation > 1 && (secret ?? overrides.password) !== undefined) || undefined },
+    ]
+    return { ok: true, value }
+  },
+  // Every generation announces its web server as shellyMODEL-ID. Only Gen 2 and later include `gen`.
+  search: (network) =>
+    searchMdns(network, '_http._tcp.local', ({ instance, txt }) => {
+      const model = /^(shelly.*)-[0-9a-f]+$/i.exec(instance)?.[1]
+      return model === undefined ? undefined : { model, alias: instance, protocol: `Gen ${txt.get('gen') ?? 1}` }
+    }),
+}
+
+type WebInterface = { port?: number; https?: true; tls?: { fingerprint: string }; generation: number }
+
+/**
+ * Detects whether the device serves HTTPS and fetches its certificate. The reading that follows reports any failure.
+ */
+async function webInterfaceOf({ address, port, overrides }: SetupTarget): Promise<WebInterface> {
+  const plain = { port, generation: 0 }
+  if (!isNetworkAddress(address)) return plain
+  const given = overrides.port === undefined ? port : Number(overrides.port)
+  let securePort = given ?? 443
+  if (overrides.https !== true) {
+    const answer = await httpCall({ url: `${originOf(address, given ?? 80)}/shelly`, timeoutMs: PROBE_WITHIN_MS })
+    const redirected = answer.ok ? httpsPortOf(answer) : undefined
+    if (answer.ok && redirected === undefined)
+      return { port, generation: Number(parseJsonObject(answer.text)?.gen ?? 1) }
+    // Keys from `--set` override the detected ones, so in these two cases the driver has to follow the redirect itself.
+    const isFixed = overrides.https === false || (redirected !== undefined && overrides.port !== undefined)
+    if (isFixed || (!answer.ok && answer.code === 'timeout')) return plain
+    securePort = redirected ?? securePort
+  }
+  const pin = await fetchCertificatePin(address, securePort)
+  return pin.ok ? { ...plain, port: securePort === 443 ? undefined : securePort, https: true, tls: pin.value } : plain
+}

@@ -1,0 +1,38 @@
+import { z } from 'zod'
+import { networkAddress, port, secret } from '../../../config/values.ts'
+import type { PowerDriver } from '../../../ports/power-device.ts'
+import { slowestCommandMs, timingKeys } from '../timing.ts'
+
+const schema = z.strictObject({
+  address: networkAddress().describe('Host name or IP address of the device. A DHCP reservation is advisable.'),
+  port: port().default(80).describe('TCP port of its web interface.'),
+  username: z
+    .string()
+    .min(1)
+    .default('admin')
+    .describe('The user name. Only a custom build allows a name other than admin.'),
+  password: secret().optional().describe('Its `WebPassword`, if one is set.'),
+  ...timingKeys(),
+})
+
+export type TasmotaSettings = z.output<typeof schema>
+
+/** The valid outlets are Power1 to Power32. Power0 is excluded because it switches every relay at once. */
+const RELAYS = Array.from({ length: 32 }, (_, index) => String(index + 1))
+
+/** The power driver for plugs and strips that run Tasmota. It uses HTTP commands and needs no MQTT broker. */
+export const tasmotaDriver = {
+  driver: 'tasmota',
+  schema,
+  addressing: () => ({ outlet: 'required', names: RELAYS }),
+  endpoint: ({ address, port }) => `${address}:${port}`,
+  secretInClear: ({ address, password }) =>
+    password && {
+      to: address,
+      how: 'over plain HTTP',
+      remedy: 'Use this password nowhere else, and keep the device on an isolated network.',
+    },
+  slowestCommandMs,
+  create: async (name, settings) => (await import('./device.ts')).createTasmota(name, settings),
+  setup: async () => (await import('./setup.ts')).setup,
+} satisfies PowerDriver<TasmotaSettings>

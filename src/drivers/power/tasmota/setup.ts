@@ -1,0 +1,27 @@
+import type { DeviceSetup } from '../../../ports/power-device.ts'
+import { searchMdns } from '../mdns.ts'
+
+export const setup: DeviceSetup = {
+  name: 'tasmota',
+  login: {
+    variable: 'TASMOTA_PASSWORD',
+    secret: 'password',
+    needed: 'on-demand',
+    hint: 'Put its web password into TASMOTA_PASSWORD.',
+  },
+  numbering: 'Outlets count from 1, as in Tasmota: Power1 is outlet 1.',
+  section: async ({ address, port, username, secret }) => ({
+    ok: true,
+    value: [
+      { key: 'address', value: address },
+      { key: 'port', value: port },
+      { key: 'username', value: username },
+      { key: 'password', value: secret, example: '{ env: TASMOTA_PASSWORD }' },
+    ],
+  }),
+  // Only builds with USE_DISCOVERY announce themselves (MdnsAddServiceHttp).
+  search: (network) =>
+    searchMdns(network, '_http._tcp.local', ({ instance, txt }) =>
+      txt.get('devicetype') === 'tasmota' ? { model: 'Tasmota', alias: instance, protocol: 'HTTP' } : undefined,
+    ),
+}

@@ -1,0 +1,20 @@
+import { duration } from '../../config/values.ts'
+
+/** The timeouts of a device, in milliseconds. */
+export type Timing = { readonly timeout: number; readonly verifyWithin: number }
+
+/** Returns the timing settings that all drivers based on `VerifiedDevice` share, with the given defaults. */
+export const timingKeys = (timeout = '5s', verifyWithin = '5s') => ({
+  timeout: duration(100, 120_000).prefault(timeout).describe('The timeout for each response.'),
+  verifyWithin: duration(0, 300_000)
+    .prefault(verifyWithin)
+    .describe('How long to keep reading the outlet after OFF or ON until it reports the requested state.'),
+})
+
+/** Returns the maximum duration of a call: a reading with one retry, the command, and reading back. */
+export const callBudgetMs = ({ timeout, verifyWithin }: Timing): number => 4 * timeout + verifyWithin
+
+/** The extra time for an aborted call to finish and for a busy event loop to notice. */
+const MARGIN_MS = 1000
+
+export const slowestCommandMs = (timing: Timing): number => callBudgetMs(timing) + MARGIN_MS

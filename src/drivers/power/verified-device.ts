@@ -1,0 +1,262 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { SecretMissing } from '../../config/secret.ts'
+import { durationText } from '../../core/phrase.ts'
+import { sanitizeLine } from '../../core/visible.ts'
+import {
+  type DeviceErrorCode,
+  type DeviceIdentity,
+  type DeviceOutcome,
+  deviceFailure,
+  OFF_SEND_DEADLINE_MS,
+  type OutletReading,
+  type PowerDevice,
+} from '../../ports/power-device.ts'
+import { callBudgetMs, type Timing } from './timing.ts'
+
+/**
+ * The context of one call. `mayLeave` is set for switch commands and must be checked just before the first byte is
+ * written.
+ */
+export type DeviceCall = { readonly signal: AbortSignal; readonly mayLeave?: () => boolean }
+
+export type SwitchCommand = {
+  readonly outlet: string
+  readonly state: 'on' | 'off'
+  /**
+   * The delay after which the device turns the outlet back on. It is set only for an OFF, after `arm` has succeeded.
+   */
+  readonly onAfterSeconds?: number
+}
+
+/**
+ * The protocol of one kind of device. A failure's message is a clause, such as `it refuses the password`. Methods may
+ * throw `SecretMissing`.
+ */
+export interface DeviceProtocol {
+  /** Reads from the device itself, never from a cache. If `outlet` is given, the other outlets may be omitted. */
+  look(call: DeviceCall, outlet?: string): Promise<DeviceOutcome<DeviceIdentity>>
+  /** Sends the command once. A success means only that the device acknowledged it. */
+  switch(command: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>>
+  arm?(outlet: string, seconds: number, call: DeviceCall): Promise<DeviceOutcome<void>>
+  disarm?(outlet: string, call: DeviceCall): Promise<DeviceOutcome<void>>
+  close?(): Promise<void>
+}
+
+export type DeviceOptions = {
+  readonly name: string
+  readonly driver: string
+  /** The address to show in error messages. It must not contain a secret. */
+  readonly address: string
+  readonly timing: Timing
+  /** Whether a reading lists all outlets. The default is true. */
+  readonly listsAll?: boolean
+  /**
+   * Whether a reading could use up the deadline for sending an OFF. If so, the OFF relies on the preceding `identify`.
+   */
+  readonly readsSlowly?: boolean
+  /**
+   * Whether an agent does the switching. It must start before the deadline, and then runs until it times out or the
+   * host responds.
+   */
+  readonly switchesSlowly?: boolean
+}
+
+export const DONE: DeviceOutcome<void> = { ok: true, value: undefined }
+
+export function failed(code: DeviceErrorCode, sentence: string, mayHaveLanded = false): DeviceOutcome<never> {
+  return deviceFailure({ code, sentence, mayHaveLanded })
+}
+
+const MAX_TEXT_CHARACTERS = 128
+const READ_BACK_PAUSE_MS = 400
+const NO_TIMER = failed('not-supported', 'it has no built-in timer')
+
+/** Sanitizes text from a device into one short line. Returns undefined if the value is empty or not a string. */
+export function deviceText(value: unknown): string | undefined {
+  if (typeof value !== 'string') return undefined
+  return sanitizeLine(value.trim().slice(0, MAX_TEXT_CHARACTERS)) || undefined
+}
+
+/**
+ * Implements a power device on top of a protocol. It verifies the device's identity before switching, enforces the
+ * deadline of an OFF, reads the state back, and ends every call within `callBudgetMs`.
+ */
+export class VerifiedDevice implements PowerDevice {
+  readonly name: string
+  readonly driver: string
+  readonly listsAll: boolean
+  readonly #facts: DeviceOptions
+  readonly #protocol: DeviceProtocol
+  readonly #calls = new Set<AbortController>()
+  /** The device ID from the last `identify`, which the core has checked against its pin. */
+  #deviceId: string | undefined
+
+  constructor(facts: DeviceOptions, protocol: DeviceProtocol) {
+    this.name = facts.name
+    this.driver = facts.driver
+    this.listsAll = facts.listsAll ?? true
+    this.#facts = facts
+    this.#protocol = protocol
+  }
+
+  identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
+    return this.#call('identifying it', signal, async (call) => {
+      const seen = await this.#readWithRetry(call)
+      if (seen.ok) this.#deviceId = seen.value.deviceId
+      return seen
+    })
+  }
+
+  readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>> {
+    return this.#call('reading its outlets', signal, (call) => this.#outlets(call))
+  }
+
+  read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
+    return this.#call(`reading ${outletName(outlet)}`, signal, (call) => this.#read(outlet, call))
+  }
+
+  turnOff(
+    outlet: string,
+    signal: AbortSignal,
+    withinMs = OFF_SEND_DEADLINE_MS,
+    onAfterSeconds?: number,
+  ): Promise<DeviceOutcome<OutletReading>> {
+    const command = { outlet, state: 'off', onAfterSeconds } as const
+    // The clock is checked too, because a process that was suspended can resume before its timers fire.
+    const endMs = performance.now() + withinMs
+    const mayLeave = () => performance.now() < endMs
+    return this.#call(`turning ${outletName(outlet)} off`, signal, async (call) => {
+      const send = (within: DeviceCall) => this.#send(command, within, mayLeave)
+      const sent = await (this.#facts.switchesSlowly ? send(call) : this.#withDeadline(withinMs, call.signal, send))
+      return sent.ok ? this.#readBack(command, call) : sent
+    })
+  }
+
+  turnOn(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>> {
+    const command = { outlet, state: 'on' } as const
+    return this.#call(`turning ${outletName(outlet)} on`, signal, async (call) => {
+      const sent = await this.#send(command, call, () => true)
+      return sent.ok ? this.#readBack(command, call) : sent
+    })
+  }
+
+  arm(outlet: string, seconds: number, signal: AbortSignal): Promise<DeviceOutcome<void>> {
+    return this.#call(`arming the timer of ${outletName(outlet)}`, signal, async (call) => {
+      if (this.#protocol.arm === undefined) return NO_TIMER
+      const found = await this.#read(outlet, call)
+      return found.ok ? this.#protocol.arm(outlet, seconds, call) : found
+    })
+  }
+
+  disarm(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<void>> {
+    return this.#call(`disarming the timer of ${outletName(outlet)}`, signal, async (call) => {
+      if (this.#protocol.disarm === undefined) return NO_TIMER
+      const found = await this.#read(outlet, call)
+      return found.ok ? this.#protocol.disarm(outlet, call) : found
+    })
+  }
+
+  async close(): Promise<void> {
+    for (const call of this.#calls) call.abort()
+    await this.#protocol.close?.()
+  }
+
+  /**
+   * Reads the device and retries once, because Wi-Fi occasionally drops a connection. Only the core retries commands.
+   */
+  async #readWithRetry(call: DeviceCall, outlet?: string): Promise<DeviceOutcome<DeviceIdentity>> {
+    const seen = await this.#protocol.look(call, outlet)
+    const isLost = !seen.ok && (seen.error.code === 'unreachable' || seen.error.code === 'timeout')
+    return isLost ? this.#protocol.look(call, outlet) : seen
+  }
+
+  async #outlets(call: DeviceCall, outlet?: string): Promise<DeviceOutcome<readonly OutletReading[]>> {
+    const seen = await this.#readWithRetry(call, outlet)
+    if (!seen.ok) return seen
+    const { deviceId, outlets } = seen.value
+    this.#deviceId ??= deviceId
+    if (deviceId === this.#deviceId) return { ok: true, value: outlets }
+    return failed('identity-mismatch', `device ${deviceId} responded instead of ${this.#deviceId}`)
+  }
+
+  async #read(outlet: string, call: DeviceCall): Promise<DeviceOutcome<OutletReading>> {
+    const all = await this.#outlets(call, outlet)
+    if (!all.ok) return all
+    const reading = all.value.find((each) => each.outlet === outlet)
+    return reading === undefined ? failed('no-such-outlet', 'it has no such outlet') : { ok: true, value: reading }
+  }
+
+  async #send(command: SwitchCommand, call: DeviceCall, mayLeave: () => boolean): Promise<DeviceOutcome<void>> {
+    if (command.state === 'on' || this.#facts.readsSlowly !== true || this.#deviceId === undefined) {
+      const before = await this.#read(command.outlet, call)
+      if (!before.ok) return before
+    }
+    if (!mayLeave()) return failed('timeout', 'the command could not be sent in time: nothing was switched')
+    return this.#protocol.switch(command, { ...call, mayLeave })
+  }
+
+  async #readBack({ outlet, state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<OutletReading>> {
+    const endMs = performance.now() + this.#facts.timing.verifyWithin
+    for (;;) {
+      // The last reading starts after the deadline, because behind a hub only that reading may be known to be fresh.
+      const isLast = performance.now() >= endMs
+      const read = await this.#read(outlet, call)
+      if (!read.ok) {
+        return failed(read.error.code, `it acknowledged, but reading back failed: ${read.error.sentence}`, true)
+      }
+      // The watts are omitted because a meter lags behind its relay.
+      if (read.value.state === state) return { ok: true, value: { ...read.value, watts: undefined } }
+      if (isLast) {
+        return failed(
+          'refused',
+          `it acknowledged, but ${read.value.state === 'unknown' ? 'the device has not reported its state since' : `is still ${read.value.state}`}`,
+          true,
+        )
+      }
+      // If the signal aborts during the pause, the next reading reports it.
+      await sleep(READ_BACK_PAUSE_MS, undefined, { signal: call.signal }).catch(() => {})
+    }
+  }
+
+  async #call<T>(
+    doing: string,
+    signal: AbortSignal,
+    work: (call: DeviceCall) => Promise<DeviceOutcome<T>>,
+  ): Promise<DeviceOutcome<T>> {
+    const outcome = await this.#withDeadline(callBudgetMs(this.#facts.timing), signal, work)
+    if (outcome.ok) return outcome
+    const sentence = `${this.name} (${this.driver} at ${this.#facts.address}), ${doing}: ${outcome.error.sentence}`
+    return deviceFailure({ ...outcome.error, sentence })
+  }
+
+  /** Runs `work` with a signal that aborts when `signal` does, when the device is closed, or after `ms`. */
+  async #withDeadline<T>(
+    ms: number,
+    signal: AbortSignal,
+    work: (call: DeviceCall) => Promise<DeviceOutcome<T>>,
+  ): Promise<DeviceOutcome<T>> {
+    if (signal.aborted) return failed('aborted', 'the call was cancelled')
+    const call = new AbortController()
+    const abort = () => call.abort()
+    const timer = setTimeout(() => call.abort('timeout'), ms)
+    signal.addEventListener('abort', abort)
+    this.#calls.add(call)
+    try {
+      const outcome = await work({ signal: call.signal })
+      if (outcome.ok || outcome.error.code !== 'aborted' || call.signal.reason !== 'timeout') return outcome
+      return failed('timeout', `no result within ${durationText(ms)}`, outcome.error.mayHaveLanded)
+    } catch (error) {
+      if (!(error instanceof SecretMissing)) throw error
+      // The secret may have disappeared between a command and its read-back, so the command may have taken effect.
+      return failed('credentials-refused', error.message, true)
+    } finally {
+      clearTimeout(timer)
+      signal.removeEventListener('abort', abort)
+      this.#calls.delete(call)
+    }
+  }
+}
+
+function outletName(outlet: string): string {
+  return outlet === '' ? 'the power' : `outlet ${outlet}`
+}

@@ -1,0 +1,75 @@
+import { runChild } from '../../../io/process/run-child.ts'
+import { requiredConcurrency } from '../socket/round.ts'
+import { firstLine } from './fping.ts'
+import { type EchoReport, isUnreachable } from './report.ts'
+
+/** One process per address costs about fifty times as much as fping, which is only acceptable for a small site. */
+export const MAX_PING_TARGETS = 64
+const DEFAULT_PING_CONCURRENCY = 16
+/** The time allowed for each process to start and exit. */
+const PROCESS_MS = 300
+
+/**
+ * Runs one `ping` per address, as a fallback if fping is missing. `-c 1 -w SECONDS` sends one echo request per second
+ * until the first reply. It works with iputils and BusyBox.
+ */
+export async function runPings(
+  addresses: readonly string[],
+  timeoutMs: number,
+  budgetMs: number,
+  signal: AbortSignal,
+  env: Readonly<Record<string, string>> = {},
+): Promise<EchoReport | 'missing'> {
+  const seconds = Math.max(1, Math.ceil(timeoutMs / 1000))
+  const fitting = Math.min(seconds, Math.floor((budgetMs - PROCESS_MS) / 1000))
+  const report: PingResults = { answeredMs: new Map(), unanswered: new Set(), unsent: new Map(), missing: false }
+  if (fitting < seconds / 2) {
+    return { ...report, distrust: 'the check interval is too short for ping; install fping', waitedMs: 0 }
+  }
+  const eachMs = fitting * 1000 + PROCESS_MS
+  let next = 0
+  const worker = async () => {
+    for (let address = addresses[next++]; address !== undefined; address = addresses[next++]) {
+      await pingOne(address, fitting, eachMs, signal, env, report)
+    }
+  }
+  await Promise.all(
+    Array.from({ length: requiredConcurrency(addresses.length, eachMs, budgetMs, DEFAULT_PING_CONCURRENCY) }, worker),
+  )
+  if (report.missing) return 'missing'
+  return { ...report, distrust: signal.aborted ? 'the round was aborted' : undefined, waitedMs: fitting * 1000 }
+}
+
+type PingResults = {
+  readonly answeredMs: Map<string, number>
+  readonly unanswered: Set<string>
+  readonly unsent: Map<string, string>
+  missing: boolean
+}
+
+async function pingOne(
+  address: string,
+  seconds: number,
+  timeoutMs: number,
+  signal: AbortSignal,
+  env: Readonly<Record<string, string>>,
+  report: PingResults,
+): Promise<void> {
+  const args = ['-n', '-q', '-c', '1', '-w', `${seconds}`, address]
+  const child = await runChild({ command: 'ping', args, timeoutMs, killGraceMs: 50, reapMs: 100, signal, env })
+  if (child.end.kind === 'not-started') {
+    if (child.end.code === 'ENOENT') report.missing = true
+    else report.unsent.set(address, child.end.sentence)
+    return
+  }
+  const code = child.end.kind === 'exited' ? child.end.exitCode : undefined
+  if (code === 0 && /\b1 (packets )?received\b/.test(child.stdout)) {
+    report.answeredMs.set(address, Number.parseFloat(/= ([\d.]+)\//.exec(child.stdout)?.[1] ?? '0'))
+    return
+  }
+  const complaint = firstLine(child.stderr)
+  if (complaint !== '') report.unsent.set(address, complaint)
+  // Exit code 1 means no reply, but BusyBox uses it for every failure, so the packet statistics must confirm it.
+  const counted = code === 1 && /\b100% packet loss\b/.test(child.stdout)
+  if (counted || (complaint !== '' && isUnreachable(complaint))) report.unanswered.add(address)
+}

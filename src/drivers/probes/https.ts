@@ -1,0 +1,64 @@
+import { isIP } from 'node:net'
+import { z } from 'zod'
+import { duration, port } from '../../config/values.ts'
+import { loadPin, type Pin, type Pinning, type PinOutcome, pinning } from '../../io/tls/pinning.ts'
+import type { ProbeDriver } from '../../ports/probe.ts'
+import type { ProbeDeps } from './deps.ts'
+import { httpRequest, path, readStatusLine } from './socket/reading.ts'
+
+const schema = z.strictObject({
+  port: port().default(8006).describe('The TCP port. Proxmox VE uses 8006.'),
+  path: path(),
+  timeout: duration(100)
+    .prefault('5s')
+    .describe(
+      'How long to wait for a response. A connection that is accepted but not answered only proves the kernel is alive.',
+    ),
+  tls: pinning().default({ verify: false }),
+})
+
+export type HttpsSettings = z.output<typeof schema>
+
+/**
+ * The HTTPS probe, which uses a raw TLS connection without an HTTP agent. A response with any status proves that
+ * userland is alive. A certificate that does not match the pin only proves the kernel (see `exchange`). A CA file is
+ * cached once it has been read successfully, so changing it requires a reload.
+ */
+export const https: ProbeDriver<HttpsSettings, ProbeDeps> = {
+  kind: 'https',
+  schema,
+  provesWith: () => 'userland',
+  maxMs: ({ timeout }) => timeout,
+  async create(deps) {
+    const { socketProbe } = await import('./socket/probe.ts')
+    const { exchange } = await import('./socket/exchange.ts')
+    const { connect } = await import('node:tls')
+    const pins = new Map<string, Pin>()
+    return socketProbe<HttpsSettings>(
+      'https',
+      deps,
+      async ({ address: name, settings }, address, timeoutMs, signal) => {
+        const pin = cachedPin(pins, settings.tls)
+        if (!pin.ok) return { says: 'probe-broken', proves: 'none', durationMs: 0, detail: pin.sentence }
+        return exchange({
+          address,
+          port: settings.port,
+          timeoutMs,
+          signal,
+          tls: { connect, pin: pin.pin, servername: isIP(name) === 0 ? name : undefined },
+          request: httpRequest(name, settings.port, settings.path),
+          read: readStatusLine,
+        })
+      },
+    )
+  },
+}
+
+function cachedPin(pins: Map<string, Pin>, settings: Pinning): PinOutcome {
+  const key = JSON.stringify(settings)
+  const known = pins.get(key)
+  if (known) return { ok: true, pin: known }
+  const loaded = loadPin(settings)
+  if (loaded.ok) pins.set(key, loaded.pin)
+  return loaded
+}

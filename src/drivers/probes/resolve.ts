@@ -1,0 +1,60 @@
+import { lookup } from 'node:dns/promises'
+import { isIP } from 'node:net'
+import type { Failure, Result } from '../../core/result.ts'
+
+/** `noSuchName` is true if the resolver reported that the name does not exist, for example because of a typo. */
+export type Resolved = Result<{ address: string }, Failure<{ noSuchName?: boolean }>>
+
+/** Returns the address of a name, or the reason why the lookup failed. It ends within `timeoutMs` and never rejects. */
+export type Resolve = (name: string, timeoutMs: number) => Promise<Resolved>
+
+/**
+ * Creates a resolver that returns the first address of a name from the system resolver, so /etc/hosts applies. At most
+ * two lookups run at a time, because a dead name server blocks one of Node's four worker threads per lookup, and file
+ * I/O needs them too. Concurrent lookups of the same name are shared.
+ *
+ * Results are not cached. An old address may belong to another machine by now, and that machine's failure must not
+ * count against this host.
+ */
+export function createResolver(look = (name: string) => lookup(name).then(({ address }) => address)): Resolve {
+  const underWay = new Map<string, Promise<Resolved>>()
+  const waiting: (() => void)[] = []
+  let free = 2
+
+  const ask = async (name: string): Promise<Resolved> => {
+    if (free > 0) free -= 1
+    else await new Promise<void>((go) => waiting.push(go))
+    try {
+      return { ok: true, address: await look(name) }
+    } catch (error) {
+      const code = (error as NodeJS.ErrnoException).code ?? 'no reason given'
+      const sentence = `the name ${name} cannot be looked up (${code})`
+      return code === 'ENOTFOUND' ? { ok: false, sentence, noSuchName: true } : { ok: false, sentence }
+    } finally {
+      underWay.delete(name)
+      const next = waiting.shift()
+      if (next) next()
+      else free += 1
+    }
+  }
+
+  return (name, timeoutMs) => {
+    if (isIP(name) !== 0) return Promise.resolve({ ok: true, address: name })
+    let answer = underWay.get(name)
+    if (!answer) {
+      answer = ask(name)
+      underWay.set(name, answer)
+    }
+    return raceWithTimeout(timeoutMs, answer, { ok: false, sentence: `the DNS lookup of ${name} timed out` })
+  }
+}
+
+async function raceWithTimeout<T>(timeoutMs: number, answer: Promise<T>, late: T): Promise<T> {
+  let timer: NodeJS.Timeout | undefined
+  const limit = new Promise<T>((resolve) => {
+    timer = setTimeout(() => resolve(late), timeoutMs)
+  })
+  const first = await Promise.race([answer, limit])
+  clearTimeout(timer)
+  return first
+}

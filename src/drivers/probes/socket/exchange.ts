@@ -1,0 +1,167 @@
+import { connect as connectTcp, type Socket } from 'node:net'
+import type { connect as connectTls, TLSSocket } from 'node:tls'
+import { formatDuration } from '../../../config/values.ts'
+import type { Pin } from '../../../io/tls/pinning.ts'
+import type { ProbeAnswer } from '../../../ports/probe.ts'
+import { quote, type ResponseCheck } from './reading.ts'
+
+export type SocketAnswer = Omit<ProbeAnswer, 'id'>
+
+export type Exchange = {
+  /** An IP address. The caller resolves names first. */
+  readonly address: string
+  readonly port: number
+  readonly timeoutMs: number
+  readonly signal: AbortSignal
+  /** `servername` is the name that the certificate must match. It defaults to the address. */
+  readonly tls?: { readonly connect: typeof connectTls; readonly pin: Pin; readonly servername?: string }
+  /** The data to send once the connection is established. */
+  readonly request?: string
+  /** Interprets the response. Without it, the probe only checks that the connection is accepted. */
+  readonly read?: (bytes: Buffer) => ResponseCheck | undefined
+}
+
+/** This is more than any status line or banner needs. */
+const MAX_READ_BYTES = 4096
+/**
+ * The errors that mean that the target is unreachable. Any other error before the connection is established is a local
+ * problem.
+ */
+const UNREACHABLE = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', 'ENETDOWN', 'ETIMEDOUT'])
+
+/**
+ * Connects, sends the request, reads until `read` is satisfied, and closes the connection. In doubt, the result favors
+ * not cutting power:
+ * - If `read` is satisfied, userland is alive.
+ * - If the connection is accepted but followed by no data, garbage, a reset, a failed handshake or a wrong certificate,
+ * the kernel is alive, because something at this address completed the TCP handshake. A wrong certificate proves
+ * nothing about the intended host's userland, but an address that responds must not lose power.
+ * - If the connection is refused, the kernel is alive, because it sent the refusal.
+ * - If there is no reply or the target is unreachable, the host is not responding.
+ * - If the attempt fails locally (EMFILE, EADDRNOTAVAIL, ENOBUFS, EACCES, ...), the probe is broken.
+ */
+export function exchange(request: Exchange): Promise<SocketAnswer> {
+  const startedMs = performance.now()
+  return new Promise((resolve) => {
+    const socket = open(request)
+    const running = new RunningExchange(request, socket, (answer) => {
+      resolve({ ...answer, durationMs: performance.now() - startedMs })
+    })
+    running.listen()
+  })
+}
+
+function open({ address, port, tls }: Exchange): Socket | TLSSocket {
+  if (!tls) return connectTcp({ host: address, port })
+  return tls.connect({
+    host: address,
+    port,
+    secureContext: tls.pin.context,
+    // The pin is checked after the handshake, so that a rejected certificate can be distinguished from a failed
+    // handshake.
+    rejectUnauthorized: false,
+    ...(tls.servername === undefined ? {} : { servername: tls.servername }),
+  })
+}
+
+type Conclusion = Omit<SocketAnswer, 'durationMs'>
+
+class RunningExchange {
+  readonly #request: Exchange
+  readonly #socket: Socket | TLSSocket
+  readonly #conclude: (answer: Conclusion) => void
+  readonly #timer: NodeJS.Timeout
+  readonly #onAbort = () => this.#end({ says: 'probe-broken', proves: 'none', detail: 'the round was aborted' })
+  #accepted = false
+  #secured = false
+  #done = false
+  #bytes: Buffer | undefined
+
+  constructor(request: Exchange, socket: Socket | TLSSocket, conclude: (answer: Conclusion) => void) {
+    this.#request = request
+    this.#socket = socket
+    this.#conclude = conclude
+    // If the event loop was blocked, replies may be waiting unread in the kernel. They are read before the timeout is
+    // reported.
+    this.#timer = setTimeout(() => setImmediate(() => this.#onTimeout()), request.timeoutMs)
+  }
+
+  listen(): void {
+    const socket = this.#socket
+    socket.on('connect', () => {
+      this.#accepted = true
+      if (!this.#request.tls) this.#sendRequest()
+    })
+    if (this.#request.tls) socket.on('secureConnect', () => this.#checkPin(socket as TLSSocket))
+    socket.on('data', (chunk: Buffer) => this.#onData(chunk))
+    socket.on('end', () => this.#closed())
+    socket.on('close', () => this.#closed())
+    socket.on('error', (error: NodeJS.ErrnoException) => this.#failed(error))
+    if (this.#request.signal.aborted) this.#onAbort()
+    else this.#request.signal.addEventListener('abort', this.#onAbort, { once: true })
+  }
+
+  #checkPin(socket: TLSSocket): void {
+    this.#secured = true
+    const refusal = this.#request.tls?.pin.refusal(socket)
+    if (refusal === undefined) this.#sendRequest()
+    else this.#reportKernelAlive(refusal)
+  }
+
+  #sendRequest(): void {
+    if (this.#done) return
+    if (!this.#request.read) this.#reportKernelAlive('connection accepted')
+    else if (this.#request.request !== undefined) this.#socket.write(this.#request.request)
+  }
+
+  #onData(chunk: Buffer): void {
+    if (this.#done) return
+    const bytes = this.#bytes === undefined ? chunk : Buffer.concat([this.#bytes, chunk])
+    this.#bytes = bytes
+    const reading = this.#request.read?.(bytes)
+    if (reading?.ok) this.#end({ says: 'life', proves: 'userland', detail: reading.detail })
+    else if (reading) this.#reportKernelAlive(reading.detail)
+    else if (bytes.length >= MAX_READ_BYTES) this.#reportKernelAlive(`unexpected answer ${quote(bytes)}`)
+  }
+
+  #failed(error: NodeJS.ErrnoException): void {
+    const code = error.code ?? 'UNKNOWN'
+    if (this.#accepted) {
+      const during = this.#request.tls && !this.#secured ? 'the TLS handshake' : 'the connection'
+      this.#reportKernelAlive(`it accepted the connection, then ${during} failed (${code})`)
+    } else if (code === 'ECONNREFUSED') this.#reportKernelAlive('connection refused')
+    else if (code === 'ECONNRESET') this.#reportKernelAlive('connection reset')
+    else if (UNREACHABLE.has(code)) this.#end({ says: 'silence', proves: 'none', detail: `unreachable (${code})` })
+    else this.#end({ says: 'probe-broken', proves: 'none', detail: `could not connect from here (${code})` })
+  }
+
+  #closed(): void {
+    // If the connection was never accepted, an error event has already reported the cause.
+    if (!this.#accepted) return
+    if (this.#bytes) this.#reportKernelAlive(`it sent only ${quote(this.#bytes)} and closed the connection`)
+    else this.#reportKernelAlive('it accepted the connection and closed it without an answer')
+  }
+
+  #onTimeout(): void {
+    const after = formatDuration(Math.round(this.#request.timeoutMs))
+    if (!this.#accepted) this.#end({ says: 'silence', proves: 'none', detail: `no answer in ${after}` })
+    else if (this.#bytes) this.#reportKernelAlive(`it sent only ${quote(this.#bytes)} in ${after}`)
+    else this.#reportKernelAlive(`it accepted the connection but sent nothing in ${after}`)
+  }
+
+  #reportKernelAlive(detail: string): void {
+    this.#end({ says: 'life', proves: 'kernel', detail })
+  }
+
+  #end(answer: Conclusion): void {
+    if (this.#done) return
+    this.#done = true
+    clearTimeout(this.#timer)
+    this.#request.signal.removeEventListener('abort', this.#onAbort)
+    this.#socket.removeAllListeners()
+    // The result is final, so later errors are ignored.
+    this.#socket.on('error', () => {})
+    this.#socket.destroy()
+    this.#conclude(answer)
+  }
+}

@@ -1,0 +1,87 @@
+import { z } from 'zod'
+import { duration, port } from '../../config/values.ts'
+import type { ProbeDriver } from '../../ports/probe.ts'
+import type { ProbeDeps } from './deps.ts'
+import { quote, type ResponseCheck } from './socket/reading.ts'
+
+const schema = z
+  .strictObject({
+    port: port().describe('The TCP port.'),
+    banner: z
+      .string()
+      .min(1)
+      .max(256)
+      .optional()
+      .describe('The text that the greeting must start with, such as `SSH-2.0-`. It proves that userland is alive.'),
+    bannerPattern: z
+      .string()
+      .min(1)
+      .max(256)
+      .refine(isPattern, 'this is not a valid regular expression')
+      .optional()
+      .describe('An alternative to `banner`: a regular expression that must match within the first 4096 bytes.'),
+    timeout: duration(100)
+      .prefault('5s')
+      .describe('How long to wait for a response. A connection without the banner only proves the kernel is alive.'),
+  })
+  .refine(({ banner, bannerPattern }) => banner === undefined || bannerPattern === undefined, {
+    error: 'give banner or bannerPattern, not both',
+    path: ['bannerPattern'],
+  })
+
+export type TcpSettings = z.output<typeof schema>
+
+/**
+ * The TCP probe. An accepted connection proves that the kernel is alive. Only the expected banner proves userland,
+ * because the kernel still accepts connections when userland hangs.
+ */
+export const tcp: ProbeDriver<TcpSettings, ProbeDeps> = {
+  kind: 'tcp',
+  schema,
+  provesWith: (settings) => (bannerOf(settings) ? 'userland' : 'kernel'),
+  maxMs: ({ timeout }) => timeout,
+  async create(deps) {
+    const { socketProbe } = await import('./socket/probe.ts')
+    const { exchange } = await import('./socket/exchange.ts')
+    return socketProbe<TcpSettings>('tcp', deps, ({ settings }, address, timeoutMs, signal) => {
+      const read = bannerOf(settings)
+      return exchange({ address, port: settings.port, timeoutMs, signal, read })
+    })
+  },
+}
+
+type BannerReader = (bytes: Buffer) => ResponseCheck | undefined
+
+function bannerOf({ banner, bannerPattern }: TcpSettings): BannerReader | undefined {
+  if (banner !== undefined) return readPrefix(Buffer.from(banner))
+  if (bannerPattern !== undefined) return readPattern(new RegExp(bannerPattern))
+  return undefined
+}
+
+function readPrefix(banner: Buffer): BannerReader {
+  return (bytes) => {
+    const both = Math.min(banner.length, bytes.length)
+    if (bytes.compare(banner, 0, both, 0, both) !== 0) return { ok: false, detail: `unexpected banner ${quote(bytes)}` }
+    return bytes.length >= banner.length ? { ok: true, detail: `banner ${quote(firstLine(bytes))}` } : undefined
+  }
+}
+
+/** Waits for more data if the pattern does not match yet, because the bytes may be the start of a longer greeting. */
+function readPattern(pattern: RegExp): BannerReader {
+  return (bytes) =>
+    pattern.test(bytes.toString('latin1')) ? { ok: true, detail: `banner ${quote(firstLine(bytes))}` } : undefined
+}
+
+function firstLine(bytes: Buffer): Buffer {
+  const end = bytes.findIndex((byte) => byte === 0x0a || byte === 0x0d)
+  return end === -1 ? bytes : bytes.subarray(0, end)
+}
+
+function isPattern(text: string): boolean {
+  try {
+    new RegExp(text)
+    return true
+  } catch {
+    return false
+  }
+}

@@ -1,0 +1,73 @@
+import { expect, test } from 'vitest'
+import { readResources } from '../../clients/proxmox/reading/resources.ts'
+import { lab, NOW, NOW_S, read, task } from '../../core/cluster/testing/lab.ts'
+import type { Section } from '../../core/cluster/types.ts'
+import { failure } from '../../core/result.ts'
+import type { ClusterWatch } from '../../ports/cluster.ts'
+import type { HostUpdater } from '../../ports/host-updater.ts'
+import { UpdateObserver } from './observer.ts'
+
+const NODES = ['pve1', 'pve2', 'pve3']
+const NAS = { storage: 'nas', type: 'nfs', content: 'images', enabled: true, shared: true, usedBytes: 0, totalBytes: 0 }
+
+/** The cluster lists `nas` as available everywhere, but pve2 has not mounted it and pve3 does not answer. */
+function setUp() {
+  const rows = readResources([
+    { type: 'qemu', vmid: 100, node: 'pve1', status: 'running' },
+    ...NODES.map((node) => ({ type: 'storage', node, storage: 'nas', status: 'available' })),
+  ])
+  const views = lab({
+    ...rows,
+    nodes: NODES,
+    specs: Object.fromEntries(NODES.map((node) => [node, { ageS: 0 }])),
+    view: { votes: read([], 0) },
+    ha: { services: [{ sid: 'vm:100', node: 'pve1', state: 'started' }] },
+    tasks: [{ ...task('qmigrate', 'pve1'), id: '100', endS: NOW_S - 5, status: 'migration aborted' }],
+  })
+  const asked: string[] = []
+  const watch: Partial<ClusterWatch> = {
+    cluster: 'home',
+    views: () => views,
+    refresh: async (sections: readonly Section[]) => void asked.push(...sections),
+    permissions: async () => ({ ok: true, value: {} }),
+    mobility: async () => ({ ok: true, value: { ties: [], storages: [], refusedBy: {} } }),
+    storages: async (node) =>
+      node === 'pve3' ? failure('timeout', 'No reply.') : { ok: true, value: [{ ...NAS, active: node === 'pve1' }] },
+    explainTask: async (_upid, status) => {
+      asked.push('log')
+      return `${status}, because of the log`
+    },
+  }
+  const updater = { cluster: 'home', inspect: async () => failure('ssh', 'No reply.') }
+  const observer = new UpdateObserver({
+    clock: { pace: 1, now: () => NOW, sleep: async () => {} },
+    watches: () => [watch as ClusterWatch],
+    updaters: () => [updater as unknown as HostUpdater],
+    hostOf: (_cluster, node) => node,
+    ownAddresses: () => [],
+    blockingAlerts: () => [],
+    isPatching: () => false,
+    minuteOfWeek: () => 0,
+  })
+  const wanted = NODES.map((host) => ({ host, cluster: 'home', mobility: true }))
+  return { asked, look: () => observer.look(wanted, new AbortController().signal) }
+}
+
+test('observing all hosts lists the guests once before their prechecks and once after', async () => {
+  const { asked, look } = setUp()
+  expect(Object.keys((await look()).hosts.pve1?.mobility ?? {})).toEqual(['qemu/100'])
+  expect(asked.filter((section) => section === 'resources')).toHaveLength(2)
+})
+
+test('only the response of the node itself confirms its storage', async () => {
+  const { sites } = await setUp().look()
+  const confirmed = sites.home?.nodes.map(({ storages }) => storages.map((each) => each.confirmed === true))
+  expect(confirmed).toEqual([[true], [], [false]])
+})
+
+test('the log of a failed HA migration is read only once', async () => {
+  const { asked, look } = setUp()
+  await look()
+  expect((await look()).sites.home?.guests[0]?.lastFailure).toBe('migration aborted, because of the log')
+  expect(asked.filter((each) => each === 'log')).toHaveLength(1)
+})

@@ -1,0 +1,148 @@
+import { type ClientRequest, request as plainRequest, type RequestOptions } from 'node:http'
+import { request as tlsRequest } from 'node:https'
+import { connect, isIP, type Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
+import { durationText } from '../../core/phrase.ts'
+import type { Failure } from '../../core/result.ts'
+import { loadPin, type Pin, type Pinning } from '../tls/pinning.ts'
+import { type ExchangeError, exchange } from './exchange.ts'
+
+export type HttpCall = {
+  readonly url: string
+  readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE' | 'HEAD'
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body?: string | Uint8Array
+  /** The time allowed until the last byte of the response. */
+  readonly timeoutMs: number
+  readonly signal?: AbortSignal
+  /** How to verify the certificate of an https server. By default, the usual certificate authorities are trusted. */
+  readonly tls?: Pinning
+  /** The maximum size of the response body, 256 KiB by default. A larger response is a failure. */
+  readonly maxAnswerBytes?: number
+  /**
+   * A guard for requests that must not arrive late. It is called once the connection is established, and nothing is
+   * sent if it returns false. If the request fails, the connection is reset so that the kernel stops retransmitting it.
+   */
+  readonly mayLeave?: () => boolean
+}
+
+/**
+ * A request that got no usable response. `mayHaveArrived` is true if the request had already been sent. The sentence
+ * never contains the URL, a header or the body, because any of them may hold a secret.
+ */
+export type HttpFailure = Failure<{
+  code: 'unreachable' | 'timeout' | 'tls' | 'malformed-answer' | 'aborted'
+  mayHaveArrived: boolean
+}>
+
+/** A response with any status. Redirects are never followed, because that would turn a POST into an empty GET. */
+export type HttpResponse = {
+  readonly ok: true
+  readonly status: number
+  readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>
+  readonly text: string
+  /** The size of the request body, if the request had one. */
+  readonly sentBytes?: number
+  /** The delay from the `Retry-After` header, if the response has one. */
+  readonly retryAfterMs?: number
+}
+
+const MAX_RESPONSE_BYTES = 256 * 1024
+const CONNECT_ERROR_CODES = new Set([
+  'ECONNREFUSED',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+  'EADDRNOTAVAIL',
+])
+
+/** Sends one HTTP request over a new connection. It never throws for network errors, server errors or invalid URLs. */
+export async function httpCall(call: HttpCall): Promise<HttpResponse | HttpFailure> {
+  const url = URL.parse(call.url)
+  if (url === null) return failed('unreachable', 'its address is not a URL', false)
+  if (url.protocol !== 'https:' && url.protocol !== 'http:') {
+    return failed('unreachable', 'its address is neither http nor https', false)
+  }
+  const loaded = call.tls === undefined || url.protocol === 'http:' ? undefined : loadPin(call.tls)
+  if (loaded?.ok === false) return failed('tls', loaded.sentence, false)
+  const { body, timeoutMs, signal, mayLeave, maxAnswerBytes: maxBytes = MAX_RESPONSE_BYTES } = call
+  const pin = loaded?.pin
+  let tcp: Socket | undefined
+  const open = () => createRequest(call, url, pin, (socket) => (tcp = socket))
+  const onAbandon = () => tcp?.readyState === 'open' && tcp.resetAndDestroy()
+  const end = await exchange(open, { body, timeoutMs, signal, mayLeave, maxBytes, pin, onAbandon })
+  if (!end.ok) return failureOf(end, timeoutMs, maxBytes)
+  const { statusCode = 0, headers } = end.incoming
+  return {
+    ok: true,
+    status: statusCode,
+    headers,
+    text: end.text,
+    ...(body === undefined ? {} : { sentBytes: Buffer.byteLength(body) }),
+    retryAfterMs: retryAfterMs(headers['retry-after'], Date.now()),
+  }
+}
+
+function createRequest(call: HttpCall, url: URL, pin: Pin | undefined, onTcp: (socket: Socket) => void): ClientRequest {
+  const options: RequestOptions & { rejectUnauthorized?: boolean; secureContext?: unknown } = {
+    method: call.method ?? (call.body === undefined ? 'GET' : 'POST'),
+    ...(call.mayLeave === undefined ? { agent: false } : resettableConnection(url, pin, onTcp)),
+    headers: {
+      ...(call.body === undefined ? {} : { 'content-length': Buffer.byteLength(call.body) }),
+      ...call.headers,
+    },
+    ...(pin === undefined ? {} : { rejectUnauthorized: false, secureContext: pin.context }),
+  }
+  return url.protocol === 'https:' ? tlsRequest(url, options) : plainRequest(url, options)
+}
+
+/**
+ * Creates the connection without an agent, because only a TCP socket can be reset and an agent hides the one under TLS.
+ */
+function resettableConnection(url: URL, pin: Pin | undefined, onTcp: (socket: Socket) => void): RequestOptions {
+  const host = url.hostname.replace(/^\[|\]$/g, '')
+  const defaultPort = url.protocol === 'https:' ? 443 : 80
+  const createConnection = () => {
+    const socket = connect({ host, port: Number(url.port) || defaultPort })
+    onTcp(socket)
+    if (url.protocol === 'http:') return socket
+    const servername = isIP(host) === 0 ? host : undefined
+    return connectTls({ socket, host, servername, rejectUnauthorized: pin === undefined, secureContext: pin?.context })
+  }
+  return { defaultPort, createConnection }
+}
+
+function failureOf({ cause, detail, sent }: ExchangeError, timeoutMs: number, maxBytes: number): HttpFailure {
+  if (cause === 'aborted') return failed('aborted', 'the call was cancelled', sent)
+  if (cause === 'timeout') return failed('timeout', `no complete response within ${durationText(timeoutMs)}`, sent)
+  if (cause === 'late') return failed('timeout', 'the request could not be sent in time', false)
+  if (cause === 'invalid') return failed('unreachable', `the request cannot be made (${detail})`, false)
+  if (cause === 'untrusted') return failed('tls', detail, false)
+  if (cause === 'too-large') return failed('malformed-answer', `the response is larger than ${maxBytes} bytes`, true)
+  if (/^(?:ERR_TLS|CERT_|UNABLE_TO|DEPTH_ZERO|SELF_SIGNED|ERR_SSL|EPROTO)/.test(detail)) {
+    return failed('tls', `the secure connection was refused (${detail})`, false)
+  }
+  if (detail.startsWith('HPE_')) return failed('malformed-answer', `the response is not valid HTTP (${detail})`, true)
+  const mayHaveArrived = (sent || cause === 'truncated') && !CONNECT_ERROR_CODES.has(detail)
+  return failed('unreachable', `the connection failed (${detail})`, mayHaveArrived)
+}
+
+function failed(code: HttpFailure['code'], sentence: string, mayHaveArrived: boolean): HttpFailure {
+  return { ok: false, code, sentence, mayHaveArrived }
+}
+
+/** Longer `Retry-After` delays are assumed to be mistakes and are capped at this value. */
+const MAX_RETRY_AFTER_MS = 24 * 3_600_000
+
+/**
+ * Parses a `Retry-After` header (seconds or a date, RFC 9110) into milliseconds. Returns undefined if it is invalid.
+ */
+export function retryAfterMs(header: string | undefined, nowMs: number): number | undefined {
+  if (header === undefined) return undefined
+  const text = header.trim()
+  // Some services send fractions of a second.
+  const ms = /^\d+(?:\.\d+)?$/.test(text) ? Number(text) * 1000 : Date.parse(text) - nowMs
+  if (Number.isNaN(ms)) return undefined
+  return Math.min(Math.max(0, Math.ceil(ms)), MAX_RETRY_AFTER_MS)
+}

@@ -1,0 +1,103 @@
+import { X509Certificate } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import type { SecureContext, TLSSocket } from 'node:tls'
+import { z } from 'zod'
+import type { Result } from '../../core/result.ts'
+
+const FINGERPRINT = /^[0-9a-f]{2}(?::?[0-9a-f]{2}){31}$/i
+
+/** Returns the schema of the `tls` setting, which specifies how a server's certificate is verified. */
+export const pinning = () =>
+  z
+    .union(
+      [
+        z.strictObject({ verify: z.literal(false) }),
+        z.strictObject({ ca: z.string().min(1) }),
+        z.strictObject({
+          fingerprint: z.string().regex(FINGERPRINT, 'a SHA-256 fingerprint is 32 bytes in hex, such as AB:CD:...'),
+        }),
+      ],
+      { error: 'tls is { verify: false }, { ca: PATH } or { fingerprint: SHA-256 of the certificate }' },
+    )
+    .describe(
+      'How the certificate is checked: `{ verify: false }` skips the check, `{ ca: PATH }` requires a certificate from this authority (PEM) ' +
+        'for this address, and `{ fingerprint: AB:CD:... }` requires exactly this certificate (SHA-256).',
+    )
+
+export type Pinning = z.output<ReturnType<typeof pinning>>
+
+/**
+ * A certificate policy. Pass `context` to `tls.connect` with `rejectUnauthorized: false`, and call `refusal` after the
+ * handshake and before sending anything. It returns the reason if the certificate must be rejected.
+ */
+export type Pin = {
+  readonly context: SecureContext
+  refusal(socket: TLSSocket): string | undefined
+}
+
+export type PinOutcome = Result<{ pin: Pin }>
+
+/**
+ * Classic curves replace the post-quantum hybrid that Node prefers. They use a tenth less CPU per connection, and
+ * nothing that a liveness probe sends has to stay secret for decades.
+ */
+const CURVES = 'X25519:P-256:P-384:P-521'
+
+let contextWithoutCa: SecureContext | undefined
+
+/**
+ * Loads the policy for a `tls` setting. An unreadable or invalid CA file is returned as a failure rather than thrown.
+ */
+export function loadPin(settings: Pinning): PinOutcome {
+  if ('ca' in settings) return loadCa(settings.ca)
+  // The list of authorities is empty, because the system's hundred or more would use memory and are not needed here.
+  contextWithoutCa ??= contextTrusting([])
+  if (!('fingerprint' in settings)) return { ok: true, pin: { context: contextWithoutCa, refusal: () => undefined } }
+  const wanted = normalizeFingerprint(settings.fingerprint)
+  return {
+    ok: true,
+    pin: {
+      context: contextWithoutCa,
+      refusal: (socket) => {
+        const got = socket.getPeerX509Certificate()?.fingerprint256
+        if (got === undefined) return 'it presented no certificate, but one is pinned'
+        return normalizeFingerprint(got) === wanted ? undefined : `its certificate is not the pinned one (it is ${got})`
+      },
+    },
+  }
+}
+
+function loadCa(path: string): PinOutcome {
+  let pem: Buffer
+  try {
+    pem = readFileSync(path)
+  } catch (error) {
+    const code = (error as NodeJS.ErrnoException).code ?? 'UNKNOWN'
+    return { ok: false, sentence: `the CA file ${path} cannot be read (${code})` }
+  }
+  // The file is validated here, because createSecureContext skips invalid data and the error would surface only on the
+  // first probe.
+  try {
+    new X509Certificate(pem)
+  } catch {
+    return { ok: false, sentence: `the CA file ${path} does not begin with a certificate in PEM form` }
+  }
+  const context = contextTrusting(pem)
+  return { ok: true, pin: { context, refusal: caRefusal } }
+}
+
+/** Loads `node:tls` lazily, because every configuration needs the schema in this file but not every one uses TLS. */
+function contextTrusting(ca: Buffer | Buffer[]): SecureContext {
+  return process.getBuiltinModule('node:tls').createSecureContext({ ca, ecdhCurve: CURVES })
+}
+
+function caRefusal(socket: TLSSocket): string | undefined {
+  if (socket.authorized) return undefined
+  const error: unknown = socket.authorizationError
+  const code = error instanceof Error ? ((error as NodeJS.ErrnoException).code ?? error.message) : String(error)
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return 'its certificate is for another address'
+  if (code === 'CERT_HAS_EXPIRED') return 'its certificate has expired'
+  return `its certificate is not signed by the pinned authority (${code})`
+}
+
+const normalizeFingerprint = (fingerprint: string) => fingerprint.replaceAll(':', '').toLowerCase()
