@@ -13,7 +13,7 @@ export type Edit = { readonly file: string; readonly from: string; readonly to: 
 /** Changes nothing, but is copied like a real mutant, since it edits a file that much of the core depends on. */
 export const NO_BUG: Mutant = {
   name: 'none',
-  edits: edit('guards/evaluate.ts', 'const sentence = guard.check', 'const sentence = guard.check'),
+  edits: edit('guards/evaluate.ts', 'const sentence = code', 'const sentence = code'),
 }
 
 export function edit(file: string, from: string, to: string): readonly Edit[] {
