@@ -68,7 +68,11 @@ const diskFull = () => edited((draft) => draft.putRound({ storeOk: false }))
 const SITUATIONS: [string, () => State, Expected, HoldTarget?][] = [
   ['everything is healthy', healthySiteState, {}],
   ['another instance leads', follower, allBut('not-leader', 'patching')],
-  ['the disk is full', diskFull, allBut('store-unavailable', 'missed-start', 'patching', 'arm-ha', 'order')],
+  [
+    'the disk is full',
+    diskFull,
+    allBut('store-unavailable', 'power-stage', 'missed-start', 'patching', 'arm-ha', 'order'),
+  ],
   ['the disk has filled up since the action was stored', diskFull, {}, { ...PVE2, stored: true }],
   ['all hosts are paused', () => paused('*'), PAUSED],
   ['the host is paused', () => paused('pve2'), PAUSED],

@@ -6,7 +6,7 @@ const LOG = new URL('./log.ts', import.meta.url).href
 
 function run(lines: string) {
   const source = `
-    import { endAnyway, endOnInternalError, outliveReaders } from '${LAST_RESORT}'
+    import { forceExitAfter, endOnInternalError, ignoreOutputErrors } from '${LAST_RESORT}'
     import { createLog } from '${LOG}'
     ${lines}`
   return spawnSync(process.execPath, ['--input-type=module', '-e', source], { encoding: 'utf8', timeout: 30_000 })
@@ -33,13 +33,13 @@ test('an unhandled promise rejection ends the process', () => {
 })
 
 test('the process is forced to exit if its shutdown hangs', () => {
-  expect(run('setInterval(() => {}, 1000); endAnyway(50)').status).toBe(70)
-  expect(run('setInterval(() => {}, 1000); process.exitCode = 0; endAnyway(50)').status).toBe(0)
-  expect(run('endAnyway(60_000)').status).toBe(0)
+  expect(run('setInterval(() => {}, 1000); forceExitAfter(50)').status).toBe(70)
+  expect(run('setInterval(() => {}, 1000); process.exitCode = 0; forceExitAfter(50)').status).toBe(0)
+  expect(run('forceExitAfter(60_000)').status).toBe(0)
 })
 
 test('the process keeps running when the reader of its log goes away', () => {
-  const source = `outliveReaders(); const log = createLog('info')
+  const source = `ignoreOutputErrors(); const log = createLog('info')
     process.stdout.destroy = () => {}
     process.stdout.emit('error', Object.assign(new Error('write EPIPE'), { code: 'EPIPE' }))
     log.info('still here'); process.exitCode = 7`

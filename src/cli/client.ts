@@ -151,7 +151,7 @@ export async function stateDirectory(cli: Cli, withLab = true): Promise<StateDir
   if (given !== undefined) return { ok: true, directory: resolve(given) }
   if (lab !== undefined && withLab) return labStateDirectory(cli)
   const { existsSync } = await import('node:fs')
-  const { locateFile, DEFAULT_STATE_DIRECTORY: USUAL_STATE_DIRECTORY } = await import('../config/locate.ts')
+  const { locateFile, DEFAULT_STATE_DIRECTORY } = await import('../config/locate.ts')
   const located = locateFile(config, cli.env, existsSync)
   if (located.how !== 'none') {
     const read = await readStateDirectory(located.file)
@@ -163,17 +163,17 @@ export async function stateDirectory(cli: Cli, withLab = true): Promise<StateDir
   // systemd may pass a colon-separated list. The first entry is used.
   const fromSystemd = cli.env.STATE_DIRECTORY?.split(':')[0]
   if (fromSystemd) return { ok: true, directory: resolve(fromSystemd) }
-  if (located.how !== 'none' || existsSync(join(USUAL_STATE_DIRECTORY, SOCKET_NAME))) {
-    return { ok: true, directory: USUAL_STATE_DIRECTORY }
+  if (located.how !== 'none' || existsSync(join(DEFAULT_STATE_DIRECTORY, SOCKET_NAME))) {
+    return { ok: true, directory: DEFAULT_STATE_DIRECTORY }
   }
-  if (!withLab) return { ok: true, directory: USUAL_STATE_DIRECTORY }
+  if (!withLab) return { ok: true, directory: DEFAULT_STATE_DIRECTORY }
   const found = await labStateDirectory(cli)
-  return found.ok ? found : { ok: true, directory: USUAL_STATE_DIRECTORY }
+  return found.ok ? found : { ok: true, directory: DEFAULT_STATE_DIRECTORY }
 }
 
 async function labStateDirectory(cli: Cli): Promise<StateDirectory> {
-  const { selectLab: chosenLab } = await import('./chosen-lab.ts')
-  const found = await chosenLab(cli, ({ state }) => join(state, SOCKET_NAME))
+  const { selectLab } = await import('./chosen-lab.ts')
+  const found = await selectLab(cli, ({ state }) => join(state, SOCKET_NAME))
   return found.ok ? { ok: true, directory: found.paths.state } : found
 }
 
@@ -193,7 +193,7 @@ async function readStateDirectory(file: string): Promise<{ directory: string | u
   const { parseDocument } = await import('yaml')
   const written = parseDocument(text)
   // Like the watchdog, retry with normalized text if the file is not valid YAML.
-  const { normalizePastedText: asSeen } = await import('../config/slips/as-seen.ts')
-  const value = (written.errors.length === 0 ? written : parseDocument(asSeen(text))).get('stateDirectory')
+  const { normalizePastedText } = await import('../config/slips/as-seen.ts')
+  const value = (written.errors.length === 0 ? written : parseDocument(normalizePastedText(text))).get('stateDirectory')
   return { directory: typeof value === 'string' && value !== '' ? resolve(dirname(file), value) : undefined }
 }

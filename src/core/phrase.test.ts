@@ -3,7 +3,8 @@ import { durationText, list } from './phrase.ts'
 
 test.each([
   [-5, '0 s'],
-  [499, '0 s'],
+  [99, '0 s'],
+  [499, '499 ms'],
   [59_400, '59 s'],
   [59_600, '1 min'],
   [95_000, '1 min 35 s'],

@@ -85,7 +85,7 @@ export interface PowerDevice {
   readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>>
   read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>>
   /**
-   * Switches an outlet off. No request is sent later than `withinMs` (default `OFF_LEAVES_WITHIN_MS`) after the call.
+   * Switches an outlet off. No request is sent later than `withinMs` (default `OFF_SEND_DEADLINE_MS`) after the call.
    * After that the call fails, and `mayHaveLanded` says whether anything was sent. If `signal` aborts, the driver
    * cancels whatever it still can. `onAfterSeconds` repeats the value passed to `arm`, for devices whose timer can only
    * be set together with the OFF.

@@ -54,11 +54,11 @@ const KEPT: readonly Mutant[] = [
   {
     name: 'guards block ON',
     edits: [
-      { file: ON, from: 'import { fallBack }', to: 'import { fallBack, guardsFor }' },
+      { file: ON, from: 'import { fallBack }', to: 'import { fallBack, blockingGuards }' },
       {
         file: ON,
         from: '  const since = operation.turningOnSince ?? draft.now\n',
-        to: '  if (guardsFor(draft, operation).length > 0) return\n  const since = operation.turningOnSince ?? draft.now\n',
+        to: '  if (blockingGuards(draft, operation).length > 0) return\n  const since = operation.turningOnSince ?? draft.now\n',
       },
     ],
     first: 'a pause lets',

@@ -67,13 +67,13 @@ async function probe(webhooks: Parameters<typeof import('../../clients/alertmana
 async function readSource(file: string) {
   const { readFileSync } = await import('node:fs')
   const { readAlertmanager, textOfBytes } = await import('../read-alertmanager.ts')
-  const { describeEncodingError: foreignLetter } = await import('../../config/saved-text.ts')
+  const { describeEncodingError } = await import('../../config/saved-text.ts')
   const name = file === '-' ? 'standard input' : file
   try {
     const bytes = readFileSync(file === '-' ? 0 : file)
     const text = textOfBytes(bytes)
     if (text !== undefined) return readAlertmanager(text, name)
-    const why = foreignLetter(bytes) ?? 'it is not text in UTF-8'
+    const why = describeEncodingError(bytes) ?? 'it is not text in UTF-8'
     return { ok: false, sentence: `${name} cannot be read, and Alertmanager will reject it too: ${why}.` } as const
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? 'unknown'

@@ -95,8 +95,8 @@ function addDeadLetterCommands(cli: Cli, alerts: Command): void {
     .option('--limit <count>', 'at most this many, newest first', numberArgument(1, 1000), 100)
     .option('--json', 'print JSON')
     .action(async (options) => {
-      const { listDeadLetters: listDead } = await import('../alerts.ts')
-      cli.end(await listDead(cli, options))
+      const { listDeadLetters } = await import('../alerts.ts')
+      cli.end(await listDeadLetters(cli, options))
     })
   alerts
     .command('replay')

@@ -50,8 +50,8 @@ async function fetchClusters(client: Client, name: string | undefined): Promise<
   const reply = await client.call('clusters')
   if (!reply.ok) return reply
   const all = reply.value.clusters
-  const { clustersNamed: clustersCalled, noSuchCluster } = await import('../names.ts')
-  const clusters = clustersCalled(all, name)
+  const { clustersNamed, noSuchCluster } = await import('../names.ts')
+  const clusters = clustersNamed(all, name)
   if (clusters.length > 0) return { ok: true, value: { clusters } }
   return noSuchCluster(all, name)
 }

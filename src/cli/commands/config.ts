@@ -47,11 +47,11 @@ async function check(cli: Cli, file: string | undefined, options: CheckOptions):
     return fail(cli, { exit: 'configuration', sentence: formatProblems(loaded.problems) })
   }
   const { risks } = await import('../../config/risks/risks.ts')
-  const { inspectMachine: lookAround } = await import('../../app/configuration/surroundings.ts')
+  const { inspectMachine } = await import('../../app/configuration/surroundings.ts')
   const { configuration, warnings } = loaded
   const { compareOutlets } = await import('../compare-outlets.ts')
   const { doubts, unheard } = await compareOutlets(configuration, options.devices === true)
-  const found = [...doubts, ...risks(configuration, lookAround())]
+  const found = [...doubts, ...risks(configuration, inspectMachine())]
   const { hosts, powerDevices, references, alerting, mode } = configuration
   const counts = [
     pluralize(hosts.length, 'host'),

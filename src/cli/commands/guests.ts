@@ -54,8 +54,8 @@ async function fetchGuests(client: Client, only: string | undefined): Promise<Re
   const known = await client.call('clusters')
   if (!known.ok) return known
   const all = known.value.clusters
-  const { clustersNamed: clustersCalled, noSuchCluster } = await import('../names.ts')
-  const wanted = clustersCalled(all, only)
+  const { clustersNamed, noSuchCluster } = await import('../names.ts')
+  const wanted = clustersNamed(all, only)
   if (wanted.length === 0) return noSuchCluster(all, only)
   const replies = await Promise.all(wanted.map(({ name }) => client.call('guests', { cluster: name })))
   const failed = replies.find((reply): reply is CliFailure => !reply.ok)

@@ -37,7 +37,7 @@ export function initCommand(cli: Cli): Command {
 
 async function initialise(cli: Cli, address: string, options: Options): Promise<Exit> {
   const { existsSync } = await import('node:fs')
-  const { writeNewFile: writeNew } = await import('../write-new.ts')
+  const { writeNewFile } = await import('../write-new.ts')
   // Check the output file before prompting for a password.
   if (options.output !== '-' && existsSync(options.output)) {
     return fail(cli, {
@@ -83,7 +83,7 @@ async function initialise(cli: Cli, address: string, options: Options): Promise<
   }
   // The file is world-readable because it holds no secret values, and the service user must be able to read a copy in
   // /etc.
-  const written = writeNew(options.output, text, 0o644)
+  const written = writeNewFile(options.output, text, 0o644)
   if (!written.ok) return fail(cli, written)
   cli.terminal.out(
     `${options.output} was written in mode dry-run: the watchdog watches and reports, but switches nothing.`,

@@ -200,11 +200,11 @@ async function sendToLab(
   cli: Cli,
   action: Parameters<typeof import('../../app/lab/lab-control.ts').sendLabCommand>[1],
 ): Promise<Exit> {
-  const { sendLabCommand: orderFromLab } = await import('../../app/lab/lab-control.ts')
-  const { selectLab: chosenLab } = await import('../chosen-lab.ts')
-  const found = await chosenLab(cli, ({ socket }) => socket)
+  const { sendLabCommand } = await import('../../app/lab/lab-control.ts')
+  const { selectLab } = await import('../chosen-lab.ts')
+  const found = await selectLab(cli, ({ socket }) => socket)
   if (!found.ok) return fail(cli, found)
-  const answer = await orderFromLab(found.paths.socket, action)
+  const answer = await sendLabCommand(found.paths.socket, action)
   if (answer === 'unavailable') {
     return fail(cli, {
       exit: 'unavailable',

@@ -64,8 +64,8 @@ async function exportTo(cli: Cli, file: string | undefined): Promise<Exit> {
     cli.terminal.out(text)
     return 'ok'
   }
-  const { writeNewFile: writeNew } = await import('../write-new.ts')
-  const written = writeNew(file, `${text}\n`)
+  const { writeNewFile } = await import('../write-new.ts')
+  const written = writeNewFile(file, `${text}\n`)
   if (!written.ok) return fail(cli, written)
   cli.terminal.out(`The situation was written to ${file}.`)
   return 'ok'

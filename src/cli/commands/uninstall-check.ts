@@ -13,14 +13,14 @@ export function uninstallCheckCommand(cli: Cli): Command {
 
 async function uninstallCheck(cli: Cli): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
-  const { leftoversFromStatus: leftByDaemon, leftoversFromDirectory: leftInState } = await import('../left-behind.ts')
+  const { leftoversFromStatus, leftoversFromDirectory } = await import('../left-behind.ts')
   // Never fall back to a lab, whose state says nothing about the real watchdog.
   const found = await clientOf(cli, false)
   if (!found.ok) return fail(cli, found)
   const status = await found.client.call('status')
   if (!status.ok && status.exit !== 'unavailable') return fail(cli, status)
   const { dirname } = await import('node:path')
-  const left = status.ok ? leftByDaemon(status.value) : leftInState(dirname(found.client.path))
+  const left = status.ok ? leftoversFromStatus(status.value) : leftoversFromDirectory(dirname(found.client.path))
   if (!left.ok) return fail(cli, left)
   if (left.things.length === 0) {
     cli.terminal.out('Nothing is off because of the watchdog, and none of its timers is armed: it can be removed.')

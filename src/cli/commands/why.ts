@@ -89,8 +89,8 @@ async function explainFromFiles(
   node: string | undefined,
   options: Options & { readonly journal: string },
 ): Promise<Exit> {
-  const { analyzeRebootFiles: judgeFiles } = await import('../journal/judge.ts')
-  const judged = await judgeFiles(options, node)
+  const { analyzeRebootFiles } = await import('../journal/judge.ts')
+  const judged = await analyzeRebootFiles(options, node)
   if (!judged.ok) return fail(cli, { exit: 'no', sentence: judged.sentence })
   const { verdict } = judged
   const report = { ...verdict, lines: [...verdict.lines], missing: [...verdict.missing], couldBe: [...verdict.couldBe] }

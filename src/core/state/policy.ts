@@ -29,7 +29,7 @@ export type Policy = {
   readonly stormCanaryAfterMs: number
   /** The poll interval of the power devices, so that a broken one is noticed before it is needed. */
   readonly deviceCheckMs: number
-  /** Overrides `OFF_LEAVES_WITHIN_MS` if the watchdog's clock runs faster than that of the devices. */
+  /** Overrides `OFF_SEND_DEADLINE_MS` if the watchdog's clock runs faster than that of the devices. */
   readonly offLeavesWithinMs?: number
   readonly hosts: readonly HostPolicy[]
   readonly references: readonly ReferencePolicy[]

@@ -35,7 +35,7 @@ export function runInSubprocess<Answer>(
   })
 }
 
-/** Handles the request from `askApart` in the subprocess. */
+/** Handles the request from `runInSubprocess` in the subprocess. */
 export function serveParentRequest<Question>(answer: (question: Question) => unknown): void {
   try {
     setPriority(constants.priority.PRIORITY_BELOW_NORMAL)

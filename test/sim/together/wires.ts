@@ -67,7 +67,7 @@ export class Wires {
     return { ok: true, value: { text, droppedBytes: 0, at, clockS: at.wallMs / 1000, clockOursS: at.wallMs / 1000 } }
   }
 
-  /** Stands in for `UnitPoll.look`. */
+  /** Stands in for `UpsPoller.look`. */
   readUps(): ReturnType<UpsPoller['look']> {
     const { world, ups } = this.#site
     return this.#read(() => {

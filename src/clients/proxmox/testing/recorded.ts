@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 
-const folder = new URL('../../../test/fixtures/pve/responses/', import.meta.url)
+const folder = new URL('../../../../test/fixtures/pve/responses/', import.meta.url)
 
 /** Returns a response that was recorded on a real cluster, by a file name such as `healthy/cluster_status`. */
 export function recordedText(name: string): string {
