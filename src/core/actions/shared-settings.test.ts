@@ -53,6 +53,13 @@ test.each<[string, SharedSetting, string, State, string]>([
   ['a deadline leaves HA to an update of two nodes', 'ha-disarmed', 'disarm/pve2', stateOf(update(RELEASED)), 'leave'],
   ['an update leaves HA to a later disarm', 'ha-disarmed', 'update', stateOf(update(RELEASED), disarm()), 'leave'],
   ['the plan leaves noout to an update', 'noout', 'ups', stateOf(update({ noout: 'set' })), 'leave'],
+  [
+    'the plan clears noout if an update may have done its own clearing',
+    'noout',
+    'ups',
+    stateOf(update({ noout: 'set', step: 'returning-guests' })),
+    'undo',
+  ],
   ['the plan clears noout beside an update without it', 'noout', 'ups', stateOf(update({ maintenance: true })), 'undo'],
 ])('when an owner releases a shared setting, %s', (_, setting, self, state, expected) => {
   expect(decideRelease(ownersOf(state, 'home', setting, self)).do).toBe(expected)

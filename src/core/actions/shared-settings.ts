@@ -88,7 +88,8 @@ function updateOwner(state: State, cluster: string, setting: SharedSetting): Set
   const about = { id: 'update', reason: `the update of ${host.host}` }
   if (setting !== 'ha-disarmed') {
     const isSet = (setting === 'noout' ? host.noout : host.maintenance) !== undefined
-    return { ...about, needs: isSet, undoes: isSet }
+    // In its last step the update may have cleared `noout` already, so no other owner may leave that to it.
+    return { ...about, needs: isSet && host.step !== 'returning-guests', undoes: isSet }
   }
   if (host.haRelease?.way !== 'disarm') return undefined
   const isUndoing = host.haRelease.isUndoing === true
