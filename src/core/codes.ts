@@ -47,11 +47,13 @@ export const GUARDS = {
 
 export type GuardCode = keyof typeof GUARDS
 
-/** A reason not to act now. `sentence` describes what was observed and, if known, how long the hold lasts. */
+/**
+ * A reason why an action is blocked. `sentence` describes what was observed and, if known, how long the block lasts.
+ */
 export type Hold<Code extends string = string> = {
   readonly code: Code
   readonly sentence: string
-  /** Whether only an operator can lift the hold, so that waiting for it is pointless. */
+  /** Whether only an operator can lift the block, so that waiting is pointless. */
   readonly lasting?: boolean
 }
 

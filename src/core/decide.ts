@@ -97,7 +97,7 @@ export function observe(draft: Draft, input: Input): void {
     case 'update-order':
     case 'update-observation':
     case 'action-result':
-    // `decidePaired` handles this input.
+    // This input is handled by `decidePaired`.
     case 'pair':
     case 'wake':
       return
@@ -105,8 +105,8 @@ export function observe(draft: Draft, input: Input): void {
 }
 
 /**
- * Stores the feeds. The cluster size is persisted, because after a restart a dead single node cannot report that it has
- * no peers.
+ * Stores the latest cluster views. The cluster size is persisted, because after a restart a dead single node cannot
+ * report that it has no peers.
  */
 function recordFeeds(draft: Draft, feeds: Feeds): void {
   const before = feedsOf(draft.state).peers

@@ -50,7 +50,7 @@ function noteBoot(draft: Draft): void {
 }
 
 /**
- * Processes breadcrumbs that were too numerous to read at start-up. Their outlets may have been mistaken for ones
+ * Processes the breadcrumb files that were too numerous to read at start-up. Their outlets may have been recorded as
  * turned off by hand in the meantime, which is corrected here.
  */
 export function handleLateBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
@@ -101,7 +101,8 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
       attempts: 0,
       nextAt: undefined,
       identityOk: undefined,
-      // An arming command that was in flight may have started the timer, which matters if the outlet must stay off.
+      // A command that was in flight may have started the device's auto-on timer, which matters if the outlet must stay
+      // off.
       ...(leg.step === 'arming' && leg.command !== undefined ? { timerArmed: 'yes' as const } : {}),
       ...(mayLand || leg.offMayLandUntil !== undefined ? { offMayLandUntil: until } : {}),
     }
@@ -110,8 +111,8 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Skips the IDs that breadcrumbs use. IDs restart after the state is lost, and a new operation with the same ID would
- * remove the breadcrumb.
+ * Skips the operation IDs that breadcrumb files still use. IDs restart after the state is lost, and a new operation
+ * with the same ID would delete the file.
  */
 function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastId: number): void {
   const { nextId } = metaOf(draft.state)
@@ -123,7 +124,7 @@ function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastI
   if (free !== nextId) draft.putMeta({ nextId: free })
 }
 
-/** Removes the breadcrumbs that are obsolete, and turns on the outlets of the others. */
+/** Removes obsolete breadcrumb files, and turns on the outlets that the remaining files record as off. */
 function processBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
   const live = new Set(Object.keys(draft.state.intents))
   const served = new Set<string>()
@@ -137,7 +138,10 @@ function processBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[
   }
 }
 
-/** Reports whether a breadcrumb is obsolete, because another operation has the outlet or it is off on purpose. */
+/**
+ * Reports whether a breadcrumb file is obsolete, because another operation is switching its outlet or the outlet is off
+ * on purpose.
+ */
 function isBreadcrumbObsolete(state: State, { intent: operation, device, outlet }: FoundBreadcrumb): boolean {
   const key = outletKey({ device, outlet })
   const record = state.outlets[key]
@@ -147,7 +151,7 @@ function isBreadcrumbObsolete(state: State, { intent: operation, device, outlet 
   )
 }
 
-/** Turns on the outlet of a breadcrumb whose operation was lost, regardless of what that operation intended. */
+/** Turns on an outlet that a breadcrumb file records as off, after the record of its power operation was lost. */
 function restoreFromBreadcrumb(draft: Draft, crumb: FoundBreadcrumb): void {
   const known = draft.state.intents[crumb.intent]
   const ref = { device: crumb.device, outlet: crumb.outlet }

@@ -8,7 +8,7 @@ export type Backoff = (outcome: ActionResult['outcome'], attempts: number) => nu
 
 export const NO_ATTEMPT: Attempt = { attempts: 0 }
 
-/** The runner ends every action at its limit, so no result can arrive this long after it. */
+/** Every action is cancelled when it reaches its time limit, so no result can arrive this long after the limit. */
 const LOST_AFTER_MS = 30_000
 
 /** Sends the action that `effectOf` builds from a new ID, and returns the record that the caller has to store. */
@@ -30,7 +30,7 @@ export function sendPlanAction(draft: Draft, before: Attempt, work: AddressedAct
   return sendAttempt(draft, before, limitMs, (id) => ({ kind: 'action', action: { id, limitMs, ...work } }))
 }
 
-/** Returns the record after the result of its action has arrived. */
+/** Returns the attempt, updated with the result of its action and the time of the next retry. */
 export function endAttempt(
   draft: Draft,
   { attempts, askedAt }: Attempt,

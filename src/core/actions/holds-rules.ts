@@ -13,17 +13,17 @@ export type HoldTarget = {
   readonly cluster?: string
   /** The Proxmox node on which the action runs. */
   readonly node?: string
-  /** The name under `hosts`. Undefined if no configured host is matched to `node`. */
+  /** The host's name in the configuration. It is undefined if no configured host is matched to `node`. */
   readonly host?: string
-  /** The guest's own name under `hosts`, if it has one. */
+  /** The guest's name in the configuration, if the guest is also monitored as a host. */
   readonly guestHost?: string
   /** Whether a patch run may be working on the target. */
   readonly patching?: boolean
-  /** Whether the action is already on disk, so that later failures of the store do not matter to it. */
+  /** Whether the action has already been committed, so that a later failure of the state store does not block it. */
   readonly stored?: boolean
 }
 
-/** One entry in a cell of the table of holds. */
+/** A rule that can block an action. The rules are listed in the table in holds.ts. */
 export type HoldRule<Code extends string = string> = {
   readonly code: Code
   /** The condition under which the rule applies, as shown in the documentation. */
@@ -66,7 +66,10 @@ export const dryRunAtStart: HoldRule = {
       : undefined,
 }
 
-/** A dry-run that was forced by a doubt about the state does not count, because it would leave nodes on a dying battery. */
+/**
+ * Only the configured mode counts here. Honouring a dry-run that was forced after a loss of state would leave nodes
+ * running on a dying battery.
+ */
 export const dryRunConfigured: HoldRule = {
   code: 'dry-run',
   when: 'The configured mode is dry-run.',
@@ -105,7 +108,10 @@ export const hostRequestRule = <Code extends string>(
   },
 })
 
-/** Returns a rule that applies while a request blocks `blocked` on any host that the target may be, or may run on. */
+/**
+ * Returns a rule that applies while a power request blocks the purpose `blocked` on any host that the action may
+ * affect.
+ */
 export const blockingRequestRule = (
   code: string,
   owner: Exclude<RequestOwner, 'update'>,
@@ -153,7 +159,7 @@ export const installingPackagesRule = (holds: 'always' | 'unless-paused'): HoldR
   },
 })
 
-/** Guests migrate during a host update, also to and from other hosts. */
+/** An update of any host blocks the action, because it also migrates guests to and from other hosts. */
 export const anyHostUpdate: HoldRule = {
   code: 'updating',
   when: 'Any host is being updated.',

@@ -21,11 +21,17 @@ import {
   upsUnknown,
 } from './holds-rules.ts'
 
-/** The columns of the table, in the order in which holds are reported. `work` is the work of another feature. */
+/**
+ * The reasons for which an action can be blocked, in the order in which they are reported. `work` means that another
+ * feature is busy with the target.
+ */
 export const HOLD_REASONS = ['leadership', 'store', 'pause', 'maintenance', 'work', 'battery', 'dry-run'] as const
 export type HoldReason = (typeof HOLD_REASONS)[number]
 
-/** Every row has every column, so a new purpose cannot leave a question out. An empty cell never holds. */
+/**
+ * The rules that can block one kind of action. Every reason must be listed, so that none is forgotten when an action is
+ * added. An empty list never blocks.
+ */
 type HoldRow<Code extends string = string> = { readonly what: string } & Readonly<
   Record<HoldReason, readonly HoldRule<Code>[]>
 >
@@ -97,7 +103,7 @@ const GUEST_HOLDS = {
   battery: [powerFailure('power-failure')],
 } as const
 
-/** The table of holds. `npm run generate` writes it to docs/holds.md. */
+/** The rules that can block each kind of action. `npm run generate` writes this table to docs/holds.md. */
 export const HOLDS = {
   ...SWITCH_ROWS,
   'power-stage': { what: 'Begin a stage of the power failure plan', ...OPERATOR_HOLDS, 'dry-run': [dryRunConfigured] },
@@ -137,7 +143,8 @@ export const HOLDS = {
   patching: {
     what: 'Take, roll back or remove a snapshot for guest patching',
     ...UPDATE_HOLDS,
-    // Ansible calls the instance on its own machine, and the snapshots themselves record what is unfinished.
+    // Patching needs neither leadership nor the state store: Ansible calls its local instance, and the snapshots
+    // themselves record unfinished work.
     leadership: [],
     store: [],
     work: [anyHostUpdate, ...UPDATE_HOLDS.work],

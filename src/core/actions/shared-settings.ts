@@ -7,9 +7,12 @@ import type { State } from '../state/types.ts'
 /** A setting of a whole cluster that several features, and people, may rely on at the same time. */
 export type SharedSetting = 'ha-disarmed' | 'ha-maintenance' | 'noout'
 
-/** One feature's share in a setting. It is derived from that feature's own stored row, so the two cannot disagree. */
+/**
+ * A feature that relies on a shared cluster setting. It is derived from that feature's stored state, so the two cannot
+ * disagree.
+ */
 export type SettingOwner = {
-  /** `ups`, `update`, or `disarm/NODE`. */
+  /** The owner's ID, which is `ups`, `update` or `disarm/NODE`. */
   readonly id: string
   /** The reason for keeping the setting, such as `work on pve2`. */
   readonly reason: string
@@ -44,8 +47,8 @@ export function ownersOf(
 }
 
 /**
- * Decides what an owner that has to undo a setting does when it no longer needs it. It undoes the setting if it is the
- * last. It leaves it to another owner that will undo it later. Otherwise it keeps the duty and waits.
+ * Decides how an owner releases a shared setting. The last owner undoes the setting. Any other owner leaves that to a
+ * remaining owner that will undo it later, or waits if there is none.
  */
 export function decideRelease(others: readonly SettingOwner[]): {
   readonly do: 'undo' | 'leave' | 'wait'

@@ -11,7 +11,7 @@ import type { HostNow, State } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { classifyRound, type RoundResult } from './conclude.ts'
 
-/** The time by which a view of the cluster may lag. */
+/** The maximum time by which the membership that a cluster reports may lag behind reality. */
 const VIEW_LAG_MS = 30_000
 const CONTRADICTED_MS = 900_000
 
@@ -42,8 +42,8 @@ export function discardEvidenceAfterStall(draft: Draft): void {
     })
     return
   }
-  // Updating the tick occasionally is enough to detect a gap of two intervals, and saves a state change in most
-  // decisions.
+  // The timestamp is refreshed only occasionally. That is enough to detect a stall of two intervals, and saves a state
+  // change in most decisions.
   if (monoGap > limit / 40 || wallGap > limit / 40) draft.put('roundNow', 'now', { ...round, lastTickAt: draft.now })
 }
 
@@ -64,8 +64,8 @@ export function observeRound(draft: Draft, number: number, byHost: EvidenceByHos
 }
 
 /**
- * Records probe results from outside the regular rounds. A reply counts at once, but failures are only counted in
- * rounds.
+ * Records the results of probes that ran outside the regular rounds. A reply counts at once, but a failure counts only
+ * in a regular round.
  */
 export function observeProbed(draft: Draft, byHost: EvidenceByHost): void {
   for (const [name, answers] of byHost) {
@@ -222,7 +222,7 @@ export function describe(answers: readonly Evidence[]): string {
 /**
  * Determines whether the watchdog's network works. If no reference target is configured, a reply from any host counts,
  * and without data the result is unknown. If all hosts but one are known to be off, the default gateway serves as the
- * reference. It does not with more hosts, because the network between the gateway and those hosts may have failed.
+ * reference. With more hosts the gateway is not used, because the network between it and those hosts may have failed.
  */
 function observeReferences(draft: Draft, number: number, byHost: EvidenceByHost): void {
   const round = roundOf(draft.state)

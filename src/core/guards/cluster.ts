@@ -21,7 +21,8 @@ const DISRUPTIVE_PURPOSES: readonly Purpose[] = ['recovery', 'update']
 /** Guards based on what the cluster's members report. They do not apply if Proxmox is not configured. */
 export const clusterGuards: readonly Guard[] = [
   { code: 'peers-unknown', purposes: ['recovery', 'update'], check: peersUnknown },
-  // The power failure plan needs no view of the cluster, but `peers-see-it` could never protect an unmatched host.
+  // The power failure plan does not need the cluster's membership. But a host that is not matched to a node is blocked,
+  // because the `peers-see-it` guard cannot protect it.
   { code: 'peers-unknown', purposes: ['ups'], check: ({ state, host }) => whyUnmatched(state, host.name) },
   { code: 'peers-see-it', purposes: ['recovery', 'update', 'ups'], check: withPeerView(peersSeeIt) },
   { code: 'split-brain-risk', purposes: DISRUPTIVE_PURPOSES, check: withPeerView((view) => view.viewsDisagree) },
@@ -150,8 +151,8 @@ function peersSeeIt({ words, members }: PeersView, { host }: GuardContext): stri
 }
 
 /**
- * A host may hang because a storage is down, which blocks its recovery. But a storage that failed only after the host
- * stopped responding is probably served by that host, and returns only when the host does.
+ * Blocks recovery while a storage is down, because that may be why the host hangs. A storage that failed after the host
+ * stopped responding is ignored, because that host probably serves it.
  */
 function storageHold(
   { storageTrouble, storageTroubleSince }: PeersView,
@@ -166,7 +167,10 @@ function storageHold(
   return wentWithIt ? undefined : storageTrouble
 }
 
-/** Runs the check only if a view from the peers is available. `peers-unknown` covers the other case. */
+/**
+ * Runs the check only if the other nodes have reported on the host. Otherwise the `peers-unknown` guard blocks the
+ * power cut.
+ */
 function withPeerView(ask: ViewCheck): Guard['check'] {
   return (situation) => {
     const hearing = findPeerView(situation)

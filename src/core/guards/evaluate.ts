@@ -13,7 +13,7 @@ import { orderGuards } from './orders.ts'
 import { powerGuards } from './power.ts'
 import { stormGuards, unresponsiveHosts } from './storm.ts'
 
-/** All guards of a single instance, in the order in which they are reported. */
+/** All guards that apply when the watchdog runs as a single instance, in the order in which they are reported. */
 export const ALL_GUARDS: readonly Guard[] = [
   ...livenessGuards,
   ...stormGuards,
@@ -24,12 +24,12 @@ export const ALL_GUARDS: readonly Guard[] = [
 
 const PAIR_GUARDS = [...instanceGuards, ...ALL_GUARDS]
 const PAIR_CODES = Object.keys(GUARDS) as GuardCode[]
-/** The codes that apply to a single instance. */
+/** The guard codes that apply when the watchdog runs as a single instance. */
 export const SINGLE_INSTANCE_CODES = PAIR_CODES.filter(
   (code) => code !== 'not-leader' && !instanceGuards.some((guard) => guard.code === code),
 )
 
-/** The row of each purpose in the table of holds. */
+/** Maps the purpose of a power cut to the rules in actions/holds.ts that can block it. */
 const HOLD_ROW_BY_PURPOSE: Readonly<Record<Purpose, SwitchPurpose>> = {
   operator: 'switch-operator',
   maintenance: 'switch-operator',

@@ -13,7 +13,7 @@ export type GuardContext = {
   readonly record: HostRecord
   readonly purpose: Purpose
   readonly unresponsive: UnresponsiveHosts
-  /** Reports whether a guard other than `storm` blocks the given host. */
+  /** Reports whether the given host is blocked by any guard other than the one for mass failures (`storm`). */
   readonly isHeldAnyway: (host: HostPolicy) => boolean
   /** The power operation that is rechecking the guards before its OFF. It must not block itself. */
   readonly self?: PowerOperation

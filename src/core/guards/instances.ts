@@ -31,7 +31,8 @@ function formerLeader({ state, host, self, now }: GuardContext): string | undefi
 
 function seenElsewhere({ state, host, purpose }: GuardContext): string | undefined {
   const lives = (seen: SharedVerdict | undefined) => {
-    // The power failure plan has just shut the host down itself, and verdicts lag by some rounds.
+    // The power failure plan has just shut the host down, and the verdicts of other instances lag by a few rounds, so
+    // only their latest reply counts.
     if (purpose === 'ups') return seen?.answerMs !== undefined
     // The kernel of a host that hangs during a reboot may still reply.
     if (purpose === 'update') return seen?.verdict === 'up'
@@ -43,7 +44,7 @@ function seenElsewhere({ state, host, purpose }: GuardContext): string | undefin
   return names.length === 0 ? undefined : `${host.name} is still alive as seen from ${list(names)}.`
 }
 
-/** Returns the number of other instances that have a fresh verdict on a host. */
+/** Returns the number of other watchdog instances that have recently probed a host. */
 export function countWitnesses({ vantages }: PairNow, host: string): number {
   return Object.values(vantages).filter((hosts) => hosts[host] !== undefined).length
 }

@@ -80,14 +80,17 @@ function bootGrace({ state, now, host, record }: GuardContext): string | undefin
   const until = record.bootGraceUntil
   if (until === undefined) return undefined
   if (reached(until, now)) return undefined
-  // A deadline from an earlier boot is unreliable if the clock was set back, so the grace is counted from the start of
-  // this process.
+  // A deadline from an earlier boot is unreliable if the clock was set back, so the grace period is counted from the
+  // start of this process.
   const leftMs = until.bootId === now.bootId ? elapsedMs(now, until) : host.bootGraceMs - sinceStartMs(state, now)
   if (leftMs <= 0) return undefined
   return `${host.name} was switched on a short while ago, and has another ${durationText(leftMs)} to boot.`
 }
 
-/** A host that has not responded since its power may have returned gets the same time to boot as after an ON. */
+/**
+ * A host that may have just regained power after a blackout gets the same time to boot as one that the watchdog turned
+ * on.
+ */
 function bootsAfterBlackout({ state, now, host, hostNow }: GuardContext): string | undefined {
   const life = lastReplyOf(host, hostNow)
   for (const { at, what } of powerReturns(state, host)) {

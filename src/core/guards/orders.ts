@@ -5,7 +5,7 @@ import type { Guard, GuardContext } from './guard.ts'
 /** The time for which an operator's request to cut power stays valid. */
 const ORDER_FRESH_MS = 120_000
 
-/** Guards on operator requests. Pauses and maintenance are in the table of holds. */
+/** The guards that check operator requests. Pauses and maintenance are checked in actions/holds.ts. */
 export const orderGuards: readonly Guard[] = [{ code: 'order-stale', purposes: ['operator'], check: orderStale }]
 
 /**

@@ -70,7 +70,8 @@ function protectedOutlet({ state, host, self }: GuardContext): string | undefine
 }
 
 function runsHere({ state, host, purpose }: GuardContext): string | undefined {
-  // `peers-unknown` blocks automatic cycles of an unmatched host, but it does not apply to an operator.
+  // The `peers-unknown` guard blocks automatic cycles of a host that is not matched to a node. Operators bypass that
+  // guard, so they need this check.
   for (const { unmatched, ownNodeWithoutHost: node } of purpose === 'operator'
     ? Object.values(feedsOf(state).peers)
     : []) {
@@ -102,7 +103,7 @@ function unreachable({ state, host, self }: GuardContext): string | undefined {
 
 /**
  * Allows one power operation at a time, with a pause in between. Starting a host after a power failure interrupts
- * nothing, so it waits less.
+ * nothing, so it skips the pause and may overlap with other starts.
  */
 function cycleInFlight({ state, now, host, self, purpose }: GuardContext): string | undefined {
   const isStart = purpose === 'ups' && liveOutage(state)?.hosts[host.name]?.offAt !== undefined
@@ -150,8 +151,8 @@ function mappingSuspect({ record }: GuardContext): string | undefined {
 }
 
 /**
- * Blocks if every usable level of power devices has a doubtful outlet. For a running operation, only its own level is
- * checked.
+ * Blocks if the primary power device and every usable fallback have an outlet conflict. For a running operation, only
+ * the outlets that it uses are checked.
  */
 function outletConflictMessage(
   { state, host, purpose, self }: GuardContext,

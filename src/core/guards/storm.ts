@@ -15,8 +15,8 @@ export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVER
 
 /**
  * Returns the hosts of a cluster that are down, wedged, unknown, or missed the last round. Hosts that are off, shut
- * down, taken over by a request or locked out are excluded. A single missed round counts, because hosts in a storm
- * rarely fail in the same round.
+ * down, taken over by a request or locked out are excluded. A single missed round counts, because in a mass failure the
+ * hosts rarely fail in the same round.
  */
 export function unresponsiveHostNames(state: State, cluster: string): string[] {
   const names: string[] = []
@@ -30,7 +30,7 @@ export function unresponsiveHostNames(state: State, cluster: string): string[] {
     if (seemsMistyped(now)) mistyped.push(host.name)
     names.push(host.name)
   }
-  // One unresolvable name is probably a typo. Several suggest a DNS failure, which counts as a storm.
+  // A single unresolvable name is probably a typo. Several suggest a DNS outage, which counts as a mass failure.
   return mistyped.length === 1 ? names.filter((name) => name !== mistyped[0]) : names
 }
 
@@ -55,7 +55,7 @@ export function unresponsiveHosts(state: State): UnresponsiveHosts {
   }
 }
 
-/** Returns how many hosts of a cluster may be down at once without counting as a storm. */
+/** Returns how many hosts of a cluster may be down at once without counting as a mass failure (a storm). */
 export function stormLimit(state: State, cluster: string): number {
   const count = policyIndex(state.policy).clusters.get(cluster)?.length ?? 0
   return Math.max(1, Math.floor((count - 1) / 2))
@@ -75,14 +75,20 @@ function describeUnresponsive({ names, limit }: Unresponsive): string {
   return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), and the limit is ${limit}`
 }
 
-/** After a long storm with healthy reference targets and mains power, a single dead host is power-cycled as a test. */
+/**
+ * If many hosts stay down for a long time although the network and mains power are fine, one of them is power-cycled as
+ * a test.
+ */
 function isCanary(situation: GuardContext): boolean {
   const round = roundOf(situation.state)
   if (round.stormCanary !== undefined) return round.stormCanary.host === situation.host.name
   return canaryDue(situation) === situation.host.name
 }
 
-/** Caches the canary of each cluster for one decision, because the guards of every dead host need it. */
+/**
+ * Caches the host chosen for a test power cycle in each cluster, because the guards of every dead host need it within
+ * one decision.
+ */
 const canaryCache = new WeakMap<UnresponsiveHosts, Map<string, string | undefined>>()
 
 /** Returns the host to power-cycle as a test, if one is due: the first dead host that no other guard blocks. */

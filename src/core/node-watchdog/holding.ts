@@ -2,7 +2,7 @@ import type { ClusterModel } from '../cluster/model-types.ts'
 
 /**
  * An LRM without services releases its lock and watchdog after more than 60 rounds of 10 s, starting one round after
- * the manager has dropped the `ignored` services (PVE/HA/LRM.pm, `$max_active_idle_rounds`, unchanged from
+ * the HA manager has dropped the `ignored` services (PVE/HA/LRM.pm, `$max_active_idle_rounds`, unchanged from
  * pve-ha-manager 3.6.1 to 5.2.0). Until then, losing quorum resets its node.
  */
 export const LRM_IDLE_MS = 640_000

@@ -6,12 +6,12 @@ import { isMasked, MAX_INSPECTION_AGE_MS, muxActionStep, muxRuns, stepPermanentD
 import { checkDisarm, isDisarmedByPerson, needsHaDisarm } from './refuse.ts'
 import type { DisarmObservation, DisarmStep } from './types.ts'
 
-/** The time that HA gets to release the watchdogs. After that, everything is armed again. */
+/** The time that HA gets to release the node watchdogs. If it takes longer, the disarm is rolled back. */
 export const RELEASE_LIMIT_MS = 900_000
 /** The interval at which a request is repeated, in case it was lost. */
 export const REQUEST_RETRY_MS = 30_000
 
-/** Returns the row with its goal changed to `armed` if its deadline has passed, whichever step it is at. */
+/** Changes the goal of a disarm request to `armed` once its deadline has passed, regardless of its progress. */
 export function rearmIfExpired(row: DisarmRow, observation: Pick<DisarmObservation, 'now'>): DisarmRow {
   if (row.goal === 'armed' || row.rearmAt === undefined || !reached(row.rearmAt, observation.now)) return row
   const isLate = row.settledAt === undefined && !row.forGood
@@ -26,7 +26,10 @@ export function withGoalArmed(row: DisarmRow, { now }: Pick<DisarmObservation, '
   return { ...rest, goal: 'armed', since: now, note }
 }
 
-/** Returns the next step. It is deterministic and relies only on observed state. */
+/**
+ * Returns the next step for arming or disarming a node's watchdog. It is deterministic and relies only on observed
+ * state.
+ */
 export function nextStep(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   return row.goal === 'armed' ? stepToArmed(row, observation) : stepToDisarmed(row, observation)
 }

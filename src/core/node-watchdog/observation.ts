@@ -25,7 +25,8 @@ export function observeForDisarm(model: ClusterModel | undefined, parts: DisarmO
   const { busy } = haTransition(model)
   // The transition that disarming itself causes does not count as HA being busy.
   const moving = ha?.armed === 'disarming' ? undefined : busy
-  // A status that still says `disarmed` would be mistaken for a success of the new request.
+  // While HA is being rearmed, its status may still read `disarmed`, which a new disarm request would mistake for
+  // success.
   const arming = owners.find(({ isUndoing }) => isUndoing)
   return {
     ...rest,

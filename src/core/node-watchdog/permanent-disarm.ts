@@ -30,7 +30,7 @@ export function stepPermanentDisarm(row: DisarmRow, observation: DisarmObservati
 function stopMux(row: DisarmRow, observation: DisarmObservation, facts: NodeWatchdogFacts): DisarmStep {
   const { node } = row
   const no = checkMuxCanStop(node, facts) ?? checkDisarm(row, observation)
-  // Temporary conditions are waited out, which is safe because of how little has been changed on the node so far.
+  // If the obstacle is temporary, the disarm waits. That is safe, because watchdog-mux is still running.
   if (no !== undefined) {
     const passes = no.code === 'not-trusted' || no.code === 'ha-transition' || no.code === 'node-away'
     return passes ? { do: 'wait', sentence: no.sentence } : { do: 'turn-back', ...no }

@@ -13,7 +13,7 @@ export function needsHaDisarm({ armed, services }: DisarmObservation): boolean {
   return armed === 'armed' || armed === 'disarming' || services.length > 0
 }
 
-/** Reports whether HA is disarmed, or on its way there, without any feature of the watchdog having asked for it. */
+/** Reports whether HA is disarmed or being disarmed although the watchdog did not request it. */
 export function isDisarmedByPerson({ armed, owners }: DisarmObservation): boolean {
   return (armed === 'disarmed' || armed === 'disarming') && !owners.some(({ undoes }) => undoes)
 }
@@ -82,7 +82,10 @@ export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<Di
   return undefined
 }
 
-/** HA no longer manages any service, and the LRM's idle timeout cannot be shortened. */
+/**
+ * Refuses the disarm while an LRM without services still holds its watchdog, because the LRM's idle timeout cannot be
+ * shortened.
+ */
 function stillHeldRefusal(cluster: string, { holding }: DisarmObservation): Hold<DisarmRefusal> {
   const hold = holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'
   const sentence =
@@ -92,8 +95,8 @@ function stillHeldRefusal(cluster: string, { holding }: DisarmObservation): Hold
 }
 
 /**
- * Explains the documented procedure before pve-ha-manager 5.1.3: the manager drops ignored services, and an LRM without
- * services becomes idle.
+ * Explains the manual procedure for pve-ha-manager before 5.1.3. The HA manager drops services that are set to
+ * `ignored`, and an LRM without services becomes idle.
  */
 function haTooOldRefusal(services: readonly string[]): Hold<DisarmRefusal> {
   const commands = services.map((sid) => `ha-manager set ${sid} --state ignored`)

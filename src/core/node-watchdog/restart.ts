@@ -3,8 +3,8 @@ import type { At } from '../time.ts'
 import { later } from '../time.ts'
 
 /**
- * Converts a row from an earlier boot. The deadline follows the wall clock but is capped at the original duration, so
- * that a wrong clock cannot leave HA disarmed for years.
+ * Adapts a stored disarm request after a reboot. The deadline follows the wall clock but is capped at the original
+ * duration, so that a wrong clock cannot leave HA disarmed for years.
  */
 export function adoptDisarmRow(row: DisarmRow, now: At): DisarmRow {
   const { rearmAt, forMs = 0 } = row

@@ -30,7 +30,7 @@ export type DisarmObservation = {
 
 export type NodeInspection = Result<{ at: At; facts: NodeWatchdogFacts }, Failure<{ at: At }>>
 
-/** The next step. Every step except `wait` and `look` changes the row, which is stored before the step runs. */
+/** The next step of a disarm request. Every step except `wait` and `look` is recorded in the state before it runs. */
 export type DisarmStep =
   | { readonly do: 'disarm-ha' }
   | { readonly do: 'arm-ha' }
@@ -40,7 +40,7 @@ export type DisarmStep =
   | { readonly do: 'settle'; readonly sentence: string }
   /** Changes the goal to `armed`, which undoes the steps taken so far. */
   | { readonly do: 'turn-back'; readonly code: DisarmRefusal; readonly sentence: string }
-  /** Deletes the row, because the watchdog is armed again. */
+  /** Deletes the disarm request, because the node's watchdog is armed again. */
   | { readonly do: 'forget'; readonly sentence: string }
 
 export type MuxAction = 'mask-mux' | 'stop-mux' | 'unload-softdog' | 'unmask-mux' | 'start-mux'

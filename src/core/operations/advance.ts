@@ -8,7 +8,10 @@ import { stepHolding } from './holding.ts'
 import { startTurningOn, stepAllOff } from './turning-off.ts'
 import { stepAllOn } from './turning-on.ts'
 
-/** Advances each running power operation by one step. An operation created in this decision waits for the next one. */
+/**
+ * Advances each running power operation by one step. An operation that was just created is skipped until it has been
+ * committed.
+ */
 export function advanceOperations(draft: Draft, before: State['intents']): void {
   for (const { id } of operationsIn(draft.state.intents)) {
     const operation = draft.state.intents[id]

@@ -12,7 +12,7 @@ import { later, reached } from '../time.ts'
 import { issueCommand, putOperation, slowestCommandMsOf } from './command.ts'
 import { ensureFreshFinalProbe } from './final-probe.ts'
 
-/** The number of attempts to reach a device before falling back to the next level. */
+/** The number of attempts to reach a power device before the host's fallback device is used. */
 const IDENTIFY_TRIES = 3
 /** The number of cycle timestamps to keep, which exceeds any sensible daily limit. */
 const KEPT_CYCLE_TIMES = 32
@@ -193,14 +193,17 @@ export function cancelOperation(
   )
 }
 
-/** Falls back to the next level when a device does not respond, or cancels the operation if there is none. */
+/**
+ * Switches to the host's fallback power device when a device does not respond, or cancels the operation if there is no
+ * fallback.
+ */
 function giveUpLevel(draft: Draft, operation: PowerOperation, reason: string): void {
   if (!fallBack(draft, operation, reason)) cancelOperation(draft, operation, 'power-device-unreachable', reason)
 }
 
 /**
- * Starts an operation for the same request on the next level, and returns false if there is none. The old operation
- * must not have left any outlet off.
+ * Restarts the operation on the host's next fallback power device, and returns false if there is none. The old
+ * operation must not have left any outlet off.
  */
 export function fallBack(draft: Draft, operation: PowerOperation, reason: string): boolean {
   const host = hostOf(draft.state, operation.target)

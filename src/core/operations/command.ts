@@ -14,7 +14,7 @@ export function timerSeconds({ holdMs }: PowerOperation): number {
   return Math.ceil((holdMs + TIMER_SLACK_MS) / 1000)
 }
 
-/** Updates one leg of a power operation. */
+/** Updates the progress of one outlet in a power operation. */
 export function putLeg(draft: Draft, operation: string, index: number, part: Partial<Leg>): void {
   const before = draft.state.intents[operation]
   if (before === undefined) return
@@ -27,7 +27,7 @@ export function putOperation(draft: Draft, operation: string, part: Partial<Powe
   if (before !== undefined) draft.put('intents', operation, { ...before, ...part })
 }
 
-/** Records a command, which is sent after the commit. Each leg has at most one command in flight. */
+/** Records a device command, which is sent after the commit. Each outlet has at most one command in flight. */
 export function issueCommand(
   draft: Draft,
   operation: PowerOperation,
@@ -54,7 +54,7 @@ export function issueCommand(
   draft.effect({ kind: 'command', command })
 }
 
-/** Returns the longest time that one switching command can take on a leg's device, in milliseconds. */
+/** Returns the longest time that one switching command can take on the outlet's device, in milliseconds. */
 export function slowestCommandMsOf(draft: Draft, leg: Leg): number {
   return deviceOf(draft.state, leg.ref.device)?.slowestCommandMs ?? FALLBACK_SLOWEST_MS
 }

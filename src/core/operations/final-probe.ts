@@ -12,8 +12,8 @@ const PROBE_INTERVAL_MS = 2_000
 const FINAL_PROBE_PREFIX = 'last look: '
 
 /**
- * Returns how long a final probe or an operator's request justifies sending an OFF. The policy overrides this only for
- * devices that run on a different clock.
+ * Returns how long an OFF command may still be sent after the final probe or the operator's request. The policy
+ * overrides this only for devices that run on a different clock.
  */
 function freshMs({ state }: Draft): number {
   return state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS

@@ -67,8 +67,8 @@ function probeForMapping(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Finishes an operator's OFF, which lasts as long as its request. The device's timer is disarmed first, because it
- * would turn the outlet back on.
+ * Finishes turning a host off for an operator. The device's auto-on timer is disarmed first, because it would turn the
+ * outlet back on.
  */
 function finishRequestedOff(draft: Draft, operation: PowerOperation): void {
   for (const [index, leg] of operation.legs.entries()) {

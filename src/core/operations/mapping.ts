@@ -57,7 +57,10 @@ function checkMapping(draft: Draft, operation: PowerOperation, byHost: EvidenceB
   }
 }
 
-/** One missed reply may be chance, so the host is probed again at once. Returns true on the second miss. */
+/**
+ * Records a probe of another host during a power cycle. A single missed reply may be a coincidence, so the probe is
+ * repeated at once. Returns true on the second miss.
+ */
 function recordOtherHostProbe(
   draft: Draft,
   operation: PowerOperation,

@@ -73,7 +73,7 @@ function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: 
   if (!identityOk && operation.barrier === 'all-off') {
     putOperation(draft, operation.id, { aborted: { ...mismatch, code: 'identity-mismatch' } })
   } else if (!identityOk && operation.barrier !== 'checking' && leg.step !== 'on') {
-    // An outlet that is already on, or was never turned off, has no ON that could fail.
+    // An identity mismatch counts as a failure to turn on only if the outlet still has to be turned on.
     onFailed(draft, draft.state.intents[operation.id] as PowerOperation, command.leg)
   }
 }
@@ -106,7 +106,7 @@ function offResult(draft: Draft, operation: PowerOperation, command: Command, re
   const leg = operation.legs[command.leg] as Leg
   const sent = result.outcome !== 'not-sent' && result.outcome !== 'failed'
   const landsUntil = later(draft.now, slowestCommandMsOf(draft, leg))
-  // The operation is no longer turning the outlet off, but this OFF may still take effect.
+  // The operation has moved on, but the OFF command that was sent may still take effect.
   if (leg.step !== 'turning-off') {
     if (sent) putLeg(draft, operation.id, command.leg, { offMayLandUntil: landsUntil })
     return

@@ -11,7 +11,9 @@ const OFF_TRIES = 3
 /** The interval between reads of an outlet whose OFF may still take effect. */
 export const REREAD_INTERVAL_MS = 2_000
 
-/** Drives every leg to a verified OFF. The guards are rechecked before each OFF is sent. */
+/**
+ * Turns all outlets of an operation off and verifies them. The guards are rechecked before each OFF command is sent.
+ */
 export function stepAllOff(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined) return abortAndRestorePower(draft, operation)
   for (const index of operation.legs.keys()) {
@@ -54,7 +56,7 @@ function stepLeg(draft: Draft, operation: PowerOperation, index: number): void {
   }
   // The outcome of an earlier OFF is unknown, so the outlet is read before anything else is sent.
   if (leg.offMayLandUntil !== undefined) return issueCommand(draft, operation, index, 'read')
-  // One final probe covers all legs, so it runs only when every device is ready for its OFF.
+  // One final probe covers all outlets, so it runs only when every device is ready to switch off.
   if (operation.legs.some(isGettingReady) || !ensureFreshFinalProbe(draft, operation)) return
   const refusals = blockingGuards(draft, operation)
   if (refusals.length > 0) {
@@ -103,7 +105,8 @@ export function handleIneffectiveOff(
 }
 
 /**
- * Handles a reading taken during an OFF. "Off" counts at once; "on" counts only when the OFF can no longer take effect.
+ * Handles a reading taken while an outlet is being turned off. A state of `off` is trusted at once, but `on` only after
+ * the OFF command can no longer take effect.
  */
 export function handleReadDuringOff(
   draft: Draft,
@@ -114,7 +117,7 @@ export function handleReadDuringOff(
   const leg = operation.legs[index] as Leg
   if (state === 'off') return offConfirmed(draft, operation, index)
   const mayLand = leg.offMayLandUntil !== undefined && !reached(leg.offMayLandUntil, draft.now)
-  // Reads do not count against the attempts of the OFF.
+  // Reading the outlet does not count as an attempt to turn it off.
   putLeg(draft, operation.id, index, {
     attempts: Math.max(0, leg.attempts - 1),
     nextAt: later(draft.now, REREAD_INTERVAL_MS),
@@ -127,7 +130,7 @@ export function offConfirmed(draft: Draft, operation: PowerOperation, index: num
   putLeg(draft, operation.id, index, {
     step: 'off',
     offConfirmedAt: draft.now,
-    // An earlier attempt of this OFF may still take effect, so no ON counts as verified before then.
+    // An earlier OFF command may still take effect, so the outlet cannot be verified as on before this time.
     offMayLandUntil: later(draft.now, slowestCommandMsOf(draft, operation.legs[index] as Leg)),
     nextAt: undefined,
     attempts: 0,

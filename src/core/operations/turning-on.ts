@@ -12,15 +12,19 @@ import { fallBack } from './checking.ts'
 import { backoffMs, issueCommand, putLeg, putOperation, TIMER_SLACK_MS } from './command.ts'
 import { beginWaking } from './wake-on-lan.ts'
 
-/** The delay before an outlet is read again after an ON. The read also waits until no OFF can take effect any more. */
+/**
+ * The delay before an outlet is read back after an ON command. The read also waits until no earlier OFF command can
+ * take effect.
+ */
 const SETTLE_MS = 2_000
 const ON_BACKOFF_MAX_MS = 60_000
-/** The number of failed ONs after which a critical alert is raised. */
+/** The number of failed attempts to turn an outlet on before a critical alert is raised. */
 const ALERT_AFTER_TRIES = 3
 const DISARM_TRIES = 2
 
 /**
- * Drives every leg to a verified ON, and retries indefinitely. Only the device's identity is checked, not the guards.
+ * Turns all outlets of an operation on and verifies them, retrying indefinitely. Only the device's identity is checked,
+ * not the guards.
  */
 export function stepAllOn(draft: Draft, operation: PowerOperation): void {
   const since = operation.turningOnSince ?? draft.now
@@ -127,7 +131,7 @@ function finish(draft: Draft, operation: PowerOperation): void {
   }
   reportFinish(draft, operation, about)
   draft.wakeIn(0)
-  // An outlet that never went off did not affect the host, so the next level may be tried at once.
+  // If the outlet never went off, the host was not affected, so its fallback power device may be tried at once.
   if (operation.aborted?.code === 'off-failed' && fallBack(draft, operation, operation.aborted.sentence)) return
   endRequest(draft, operation.claim.id)
   // The hosts are looked up by outlet, because they may have been renamed in the meantime.
@@ -157,8 +161,8 @@ function finish(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Records the outlets of a recovery cycle, which count as proven if the host comes back. Other operations prove
- * nothing.
+ * Records which outlets a recovery cycle switched. If the host comes back, that proves that they power it. Other
+ * operations prove nothing.
  */
 function cycledBy(draft: Draft, { target, purpose, kind, aborted, legs }: PowerOperation): Pick<HostRecord, 'outage'> {
   const { outage } = recordOf(draft.state, target)

@@ -10,8 +10,8 @@ import type { HostNow, State } from '../state/types.ts'
 import { reached } from '../time.ts'
 
 /**
- * Magic packets are resent because they are not acknowledged, and a network card needs time for its link after power
- * returns.
+ * Magic packets are resent because they are not acknowledged, and a network card needs time to bring its link up after
+ * power returns.
  */
 const RESEND_MS = 30_000
 
@@ -25,7 +25,9 @@ const WAKE_BLOCKING_GUARDS: readonly GuardCode[] = [
   'ups-unknown',
 ]
 
-/** Returns where a host's magic packets go: its own setting, or else the address that the power failure plan wakes it by. */
+/**
+ * Returns the destination of a host's Wake-on-LAN packets. It falls back to the MAC address in the UPS configuration.
+ */
 export function wakeOnLanOf({ ups }: Policy, { name, wakeOnLan }: HostPolicy): WakeOnLan | undefined {
   if (wakeOnLan !== undefined) return wakeOnLan
   const mac = ups?.hosts.find(({ host }) => host === name)?.mac
@@ -33,8 +35,9 @@ export function wakeOnLanOf({ ups }: Policy, { name, wakeOnLan }: HostPolicy): W
 }
 
 /**
- * Starts sending Wake-on-LAN packets after an ON by recovery or an operator. Hosts are never woken otherwise, because a
- * person may have turned them off. Plans start their hosts in their own order.
+ * Starts sending Wake-on-LAN packets after recovery or an operator has turned a host on. Hosts are never woken
+ * otherwise, because a person may have turned them off. Updates and the power failure plan start their hosts
+ * themselves.
  */
 export function beginWaking(draft: Draft, host: HostPolicy, purpose: Purpose): void {
   if (purpose !== 'recovery' && purpose !== 'operator') return
@@ -42,7 +45,7 @@ export function beginWaking(draft: Draft, host: HostPolicy, purpose: Purpose): v
   draft.putRecord(host.name, { waking: { since: draft.now, purpose } })
 }
 
-/** Sends magic packets until the host replies, its boot grace is over, or its power is switched again. */
+/** Sends magic packets until the host replies, its time to boot has run out, or its power is switched again. */
 export function keepWaking(draft: Draft, host: HostPolicy, { lastLifeAt }: HostNow): void {
   const { state, now } = draft
   const waking = state.hosts[host.name]?.waking

@@ -16,7 +16,10 @@ import { answer, refuse, unknownHost } from './answer.ts'
 
 type SwitchOrder = Extract<Order, { order: 'switch' }>
 
-/** The off time of a supervised cycle, which only has to cover two probes of which host stopped responding. */
+/**
+ * The time that the outlet stays off in a verification cycle. It only has to cover the two probes that show which host
+ * went down.
+ */
 export const VERIFY_HOLD_MS = 30_000
 
 /**
@@ -34,7 +37,7 @@ export function switchOrder(draft: Draft, order: SwitchOrder): void {
   const host = hostOf(draft.state, target)
   if (order.goal === 'on' && host?.levels.length === 0) return wake(draft, order, host)
   const refusals = refusalsOf(draft, order, target)
-  // An ON is retried indefinitely, so one for a nonexistent outlet would alert forever.
+  // Turning an outlet on is retried indefinitely, so a request for a nonexistent outlet would alert forever.
   const missing = refusals.find(({ code }) => code === 'outlet-missing')
   if (order.goal === 'on' && missing !== undefined && !isOffByUs(draft, target)) {
     return refuse(draft, order, missing.code, missing.sentence, target)
@@ -103,7 +106,7 @@ function refusalsOf(draft: Draft, order: SwitchOrder, target: string): Hold<Guar
   const live = operationOn(draft.state, target)
   return refusalsFor(draft.state, subject, 'operator', draft.now).filter(({ code }) => {
     if (code === 'protected-outlet') return !order.protected
-    // An OFF takes over a running power cycle of the same host, but a second cycle has to wait.
+    // A request to turn a host off takes over its running power cycle, but a second cycle has to wait.
     return code !== 'cycle-in-flight' || live === undefined || order.goal !== 'off'
   })
 }
@@ -125,7 +128,7 @@ function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
   if (requestsOn(state, host.name).some(({ goal }) => goal === 'off')) return false
   const isShutDown = feedsOf(state).peers[host.cluster]?.cleanStops[host.name]?.kind === 'shut-down'
   if (seen.verdict !== 'down' && !(isShutDown && seen.failures > 0)) return false
-  // A BMC that reports the machine as off can start it.
+  // If the BMC or an outlet reports that the machine is off, an ON command can start it.
   if (allOutlets(host).some((ref) => state.outlets[outletKey(ref)]?.personOffSince !== undefined)) return false
   const { intervalMs, deviceCheckMs } = state.policy
   return (host.levels[0] ?? []).every(({ device, outlet }) => {
@@ -238,7 +241,7 @@ function requestFor(
     ...(order.protected ? { overridesProtected: true } : {}),
     ...fields,
   })
-  // The operation's own events do not say who requested it.
+  // The requester is reported here, because the events of the power operation do not name them.
   const what =
     order.goal === 'cycle' ? `a power cycle of ${order.target}` : `${order.target} to be turned ${order.goal}`
   draft.report('claim-made', `${order.by} asked for ${what}: ${asClause(order.reason)}.`, { host: target })

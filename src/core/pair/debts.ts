@@ -5,15 +5,15 @@ import type { FoundBreadcrumb, State } from '../state/types.ts'
 import { type At, reached } from '../time.ts'
 
 export type LeaderKnowledge = {
-  /** Whether etcd has a leader and the local rows are up to date with it. */
+  /** Whether a leader is registered in etcd and the local copy of the shared state is up to date. */
   readonly isInformed: boolean
   /** Whether the OFF may have been sent after this instance's term ended, so that the leader does not know about it. */
   readonly mayBeLate: boolean
 }
 
 /**
- * Decides what an instance that is not the leader does with one of its own breadcrumbs. `pay` means turning the outlet
- * on if it is off.
+ * Decides what a non-leader does about an outlet that it turned off earlier, as recorded in a breadcrumb file. `pay`
+ * means turning the outlet on if it is off.
  */
 export function decideOwnBreadcrumb(
   state: State,

@@ -42,7 +42,8 @@ function applyPairInput(draft: Draft, { pair, rows = [], takeover, doubt, stoodS
   for (const { collection, key, value } of rows) draft.put(collection, key, value)
   if (stoodStill === true) forgetEvidence(draft)
   if (takeover !== undefined) {
-    // The restart path does not check for a stall, because a new process has no probe results that could be stale.
+    // The restart logic does not check for a stall, because a new process has no old probe results. A new leader may
+    // have some.
     discardEvidenceAfterStall(draft)
     recordTakeover(draft, takeover)
   }
@@ -53,7 +54,7 @@ function applyPairInput(draft: Draft, { pair, rows = [], takeover, doubt, stoodS
   }
 }
 
-/** Clears the refusals and storms, which only a leader keeps up to date. */
+/** Clears the recorded guard refusals and mass failures, which only the leader keeps up to date. */
 function forgetRefusals(draft: Draft): void {
   draft.putRound({ storms: {}, stormCanary: undefined })
   for (const seen of Object.values(draft.state.hostsNow)) {

@@ -4,7 +4,7 @@ import { firing, resolved } from '../alerts/own/update.ts'
 import type { State } from '../state/types.ts'
 import { LOCAL_ALERTS } from './rows.ts'
 
-// Alert rows are replicated, but each instance has its own incidents and outboxes.
+// Alert states are replicated between instances, but each instance keeps its own incidents and notification queues.
 
 /** Reports whether the leader decides when this incident ends. */
 export function isLeadersIncident({ source, labels }: Pick<Incident, 'source' | 'labels'>): boolean {

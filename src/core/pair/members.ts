@@ -35,7 +35,8 @@ export function findHealthierMember(own: Member, others: readonly Member[]): Mem
 }
 
 /**
- * Returns the verdicts that this instance shares with the others. `down` is included only while its own network works.
+ * Returns the host states that this instance shares with the others. A host is reported as `down` only while this
+ * instance's own network works.
  */
 export function sharedVerdictsOf(
   state: State,
@@ -59,8 +60,8 @@ function sharedVerdict({ verdict, wedgedRounds }: HostNow): HostNow['verdict'] {
 }
 
 /**
- * Returns the configuration sections in which two instances differ. Observers are exempt, because they need no power
- * devices or channels.
+ * Returns the configuration sections in which two instances differ. Observer instances are exempt, because they need no
+ * power devices or notification channels.
  */
 export function differencesOf(own: Member, other: Member): string[] {
   if (own.observer || other.observer) return []

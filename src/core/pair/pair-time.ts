@@ -6,7 +6,10 @@ import type { HeadRecord } from './records.ts'
 // hours. Rows in etcd therefore use "pair time", which each leader continues from its predecessor on its own monotonic
 // clock.
 
-/** Maps pair time to local time: pair time was `pairMs` at the local instant `at`. */
+/**
+ * Maps the clock that the instances share (pair time) to local time. The shared clock read `pairMs` at the local
+ * instant `at`.
+ */
 export type TimeAnchor = {
   readonly pairMs: number
   readonly at: At
@@ -21,9 +24,9 @@ export function pairMsAt({ pairMs, at }: TimeAnchor, now: At): number {
 }
 
 /**
- * Returns the anchor to use after reading `head`, which is `known` itself if that is still accurate. `maxAgeMs` is the
- * maximum age of the head, if known. The result underestimates elapsed time, so that no off time or grace period is cut
- * short.
+ * Returns the mapping from shared to local time after reading the leader's latest write, `head`. It returns `known` if
+ * that is still accurate. `maxAgeMs` is the maximum age of that write, if known. The result underestimates elapsed
+ * time, so that no off time or grace period is cut short.
  */
 export function updateAnchor(
   known: TimeAnchor | undefined,
@@ -43,10 +46,10 @@ export function updateAnchor(
   return ageMs < -TOLERANCE_MS ? { ...measured, isGuess: known.isGuess } : known
 }
 
-/** Smaller errors are ignored, because a new anchor rewrites every local row. */
+/** Smaller clock errors are ignored, because correcting one rewrites the timestamps in every local row. */
 const TOLERANCE_MS = 1_000
 
-/** Serializes a row for etcd, converting its timestamps to pair time. */
+/** Serializes a row for etcd, converting its timestamps to the clock that the instances share. */
 export function encodeRow(row: unknown, anchor: TimeAnchor, now: At): string {
   const nowMs = pairMsAt(anchor, now)
   return JSON.stringify(row, (_field, value: unknown) => {
@@ -68,8 +71,8 @@ export function decodeRow(text: string, anchor: TimeAnchor, now: At): unknown {
 }
 
 /**
- * Converts pair time to local time. An instant that was not measured in this boot is assigned to an earlier boot, so
- * that the rules for reboots apply.
+ * Converts a time on the shared clock to local time. An instant that was not measured in this boot is assigned to an
+ * earlier boot, so that the rules for reboots apply.
  */
 export function localInstant(pairMs: number, anchor: TimeAnchor, now: At): At {
   const at = later(now, pairMs - pairMsAt(anchor, now))

@@ -5,11 +5,12 @@ import type { SharedVerdict, SharedVerdicts } from '../state/features/pair.ts'
 // fields.
 
 /**
- * Increase this only for a change that an older version would misread. Older versions then neither replicate nor lead.
+ * The version of the data format in etcd. Increase it only for a change that an older release would misread, since
+ * older releases then neither replicate nor lead.
  */
 export const FORMAT = 1
 
-/** The prefix of the small records that are read on every tick. */
+/** The etcd key prefix of the small records that every instance reads on each poll. */
 export const LIVE = 'live/'
 export const LEADER = `${LIVE}leader`
 export const HEAD = `${LIVE}head`
@@ -19,7 +20,7 @@ export const ROWS = 'rows/'
 
 export type Entries = ReadonlyMap<string, string>
 
-/** The leader record. It expires with its lease, which is never reused for a second term. */
+/** The etcd record that names the leader. It expires with its lease, which is never reused for a second term. */
 export type Leader = { readonly name: string; readonly lease: string; readonly url?: string }
 
 /** The record that the leader rewrites in every transaction. */
@@ -27,12 +28,12 @@ export type HeadRecord = {
   readonly format: number
   /** A transaction counter that spans all terms. If it decreases, etcd was restored from a backup. */
   readonly count: number
-  /** The `count` at which a row last changed. */
+  /** The value of the transaction counter when a row last changed. */
   readonly rowsAt: number
-  /** False while a leader is filling an empty etcd. */
+  /** Whether etcd holds the complete state. It is false while a leader is still filling an empty etcd. */
   readonly whole: boolean
   readonly by: string
-  /** The start of the term and the time of this write, in pair time. */
+  /** The start of the leader's term and the time of this write, on the clock that the instances share. */
   readonly sinceMs: number
   readonly pairMs: number
   readonly wallMs: number
@@ -49,7 +50,7 @@ export type Member = {
   readonly problems: readonly string[]
   /** A digest of each section of the instance's configuration. */
   readonly settings: Readonly<Record<string, string>>
-  /** The highest `count` that the instance has seen. It is set only if etcd has a lower one. */
+  /** The highest transaction counter that the instance has seen. It is set only if the counter in etcd is lower. */
   readonly ahead?: number
 }
 

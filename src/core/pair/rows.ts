@@ -19,14 +19,14 @@ export const LOCAL_ALERTS: ReadonlySet<string> = new Set([
 
 /** By default, etcd accepts 128 operations and 1.5 MiB per transaction (`--max-txn-ops`, `--max-request-bytes`). */
 export const MAX_BATCH_ROWS = 100
-/** A character takes up to three bytes. */
+/** A character takes up to three bytes, so this many characters stay below etcd's request size limit. */
 const MAX_BATCH_CHARACTERS = 400_000
 
 /** Rows, indexed by their etcd keys. */
 export type Rows = ReadonlyMap<string, unknown>
 export type RowCheck = (collection: DurableName, value: unknown) => string | undefined
 
-/** Collections whose folder in etcd has another name. Released versions read and write these folders. */
+/** The collections that are stored under a different name in etcd, for compatibility with released versions. */
 const FOLDERS: ReadonlyMap<string, string> = new Map<DurableName, string>([
   ['disarms', 'node-watchdog'],
   ['guestRecords', 'guest'],
@@ -85,7 +85,7 @@ export function adoptRows(
 
 /**
  * Orders the writes, because a leader may die between two transactions. IDs are reserved first and power operations go
- * last: an operation must not begin before its cycle is counted, or end before its boot grace is stored.
+ * last: an operation must not begin before its cycle is counted, or end before the host's boot deadline is stored.
  */
 function rankOf(path: string): number {
   if (path.startsWith(rowKey('meta', ''))) return 0

@@ -17,7 +17,10 @@ import { type At, later, reached } from '../time.ts'
 export const FLAPPING_TAKEOVERS = 4
 export const FLAPPING_WINDOW_MS = 1_800_000
 
-/** Records the takeover and the outlets that the former leader may still switch. It runs before the restart path. */
+/**
+ * Records a change of leader, and the outlets that the former leader may still switch. It runs before unfinished
+ * operations are resumed.
+ */
 export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover): void {
   const { inheritedDebts = {}, takeovers = [] } = metaOf(draft.state)
   const debts = Object.fromEntries(Object.entries(inheritedDebts).filter(([, { until }]) => !reached(until, draft.now)))
@@ -60,8 +63,8 @@ function forgetReading(draft: Draft, { ref }: Leg): void {
 }
 
 /**
- * Extends the time in which an OFF may take effect. Unlike a process that has exited, a former leader may still send
- * the last OFF that etcd allowed.
+ * Extends the time in which an OFF command may take effect. Unlike a process that has exited, a former leader may still
+ * send the last command that it committed to etcd.
  */
 export function extendOffUncertainty(draft: Draft): void {
   const leavesMs = draft.state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS

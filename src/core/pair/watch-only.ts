@@ -24,10 +24,7 @@ import { isShared, LOCAL_ALERTS } from './rows.ts'
 const LOCAL_EVENT_CODES = /^(?:host-|probe-|self-isolated|power-device-|high-power|watchdog-|store-|configuration-)/
 const SHARED_ALERTS = Object.keys(OWN_ALERTS).filter((name) => !LOCAL_ALERTS.has(name))
 
-/**
- * Makes the decision of an instance that is not the leader. Its only possible effect is to refuse an operator's
- * request.
- */
+/** Processes an input on an instance that is not the leader. It switches nothing, and refuses operator requests. */
 export function watchOnly(state: State, input: Input, now: At): Decision {
   const draft = new Draft(state, now)
   const { pair } = roundOf(state)
@@ -91,8 +88,8 @@ function announceLocal(draft: Draft, input: Input): void {
 }
 
 /**
- * Evaluates all alerts, because no other instance may be left to notify. The resulting rows are discarded once a leader
- * is found.
+ * Evaluates all alerts while there is no leader, because no other instance may be left to send notifications. The
+ * resulting alert states are discarded once a leader is found.
  */
 function announceAll(draft: Draft, before: State, input: Input): void {
   const { ups } = draft.state.policy

@@ -102,7 +102,7 @@ function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' |
       const restart = { ...leg, identityOk: undefined, attempts: 0, nextAt: undefined }
       if (kind === 'on') return { ...restart, step: 'turning-on' }
       if (backToOff) return { ...restart, step: 'turning-off', offMayLandUntil: undefined }
-      // A lasting OFF does not need the device's timer.
+      // An outlet that is meant to stay off does not need the device's auto-on timer.
       return leg.step === 'arming' ? { ...leg, step: 'turning-off', attempts: 0, nextAt: undefined } : leg
     }),
   })
@@ -159,7 +159,7 @@ function beginOperation(draft: Draft, request: PowerRequest): void {
   createOperation(draft, request, level, refs)
 }
 
-/** Returns the target's outlets that are known to be off, on request or by hand. An ON switches these. */
+/** Returns the target's outlets that are known to be off, on request or by hand. These are the outlets to turn on. */
 function offOutlets(state: State, target: string, subject: HostPolicy | undefined): DeviceRef[] {
   const own = new Set(subject?.levels.flat().map(outletKey))
   return Object.values(state.outlets)
@@ -218,7 +218,10 @@ export function createOperation(
   return operation
 }
 
-/** An operator who requests a cycle of a dead host would not want it if the host came back just before the OFF. */
+/**
+ * Reports whether the host appears dead. An operator who cycles a dead host would not want its power cut if it has just
+ * come back.
+ */
 function seemsDead(draft: Draft, target: string): boolean {
   const seen = draft.state.hostsNow[target]
   if (seen?.verdict !== 'down') return false
@@ -268,5 +271,8 @@ function reportOrphanedOutlet(draft: Draft, key: string, by: string): void {
   )
 }
 
-/** The lifetime of a request to turn on. It can expire safely, because its operation retries indefinitely. */
+/**
+ * The lifetime of a request to turn a host on. It can expire safely, because the resulting power operation retries
+ * indefinitely.
+ */
 export const ON_REQUEST_MS = 3_600_000

@@ -3,11 +3,17 @@ import type { PowerRequest } from '../state/features/power.ts'
 import { elapsedMs } from '../time.ts'
 import { makeRequest } from './requests.ts'
 
-/** The lease expires unless its plan renews it, so that a lost plan cannot block recovery forever. */
+/**
+ * A lease on a host expires unless the update or power failure plan renews it, so that a lost plan cannot block
+ * recovery forever.
+ */
 const TTL_MS = 15 * 60_000
 const RENEW_AFTER_MS = 5 * 60_000
 
-/** Creates an expiring hands-off request, or renews `held` when that is due. Call it in every decision. */
+/**
+ * Creates a lease that keeps other features from switching a host, or renews the existing one when that is due. Call it
+ * in every decision.
+ */
 export function holdLease(
   draft: Draft,
   held: PowerRequest | undefined,

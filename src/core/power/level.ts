@@ -4,7 +4,10 @@ import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import { type OutletConflict, outletConflict } from './outlet-conflicts.ts'
 
-/** Returns the levels, starting at `from`, whose devices all responded to their last poll. */
+/**
+ * Returns the host's fallback levels of power devices, starting at `from`, in which every device responded to its last
+ * poll.
+ */
 export function reachableLevels(state: State, host: HostPolicy, from: number): number[] {
   const answering: number[] = []
   for (let level = from; level < host.levels.length; level += 1) {
@@ -13,14 +16,17 @@ export function reachableLevels(state: State, host: HostPolicy, from: number): n
   return answering
 }
 
-/** Returns the first reachable level that has no doubtful outlet, or undefined if there is none. */
+/**
+ * Returns the first fallback level whose power devices are reachable and have no outlet conflict, or undefined if there
+ * is none.
+ */
 export function levelFor(state: State, host: HostPolicy, from: number, purpose: Purpose): number | undefined {
   return reachableLevels(state, host, from).find((level) => conflictOfLevel(state, host, level, purpose) === undefined)
 }
 
 /**
- * Returns a reason to distrust the outlets of a level. A name mismatch does not block an operator, who may have checked
- * the cable.
+ * Returns an outlet conflict on the given fallback level, if there is one. A name mismatch does not block an operator,
+ * who may have checked the cable.
  */
 export function conflictOfLevel(
   state: State,

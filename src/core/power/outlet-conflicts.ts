@@ -81,7 +81,8 @@ function describeOutletRange(outlets: readonly string[]): string {
 }
 
 /**
- * Reports the outlet conflicts of all hosts. With `since`, it reports only those that are new since that earlier pin.
+ * Reports the outlet conflicts of all hosts. If `since` gives an earlier record of a device, only new conflicts on that
+ * device are reported.
  */
 export function reportOutletConflicts(
   draft: Draft,
@@ -160,7 +161,7 @@ export function hostsNamedBy(policy: Policy, alias: string): string[] {
   return found
 }
 
-/** Policies and pins are immutable, so the result is cached for each pair of them. */
+/** The configuration and the device records are immutable, so the result is cached for each pair of them. */
 const tables = new WeakMap<Pin, { readonly policy: Policy; readonly table: ReadonlyMap<string, readonly string[]> }>()
 
 const NO_NAMES: ReadonlyMap<string, readonly string[]> = new Map()

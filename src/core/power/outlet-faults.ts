@@ -35,7 +35,8 @@ export function observeFaults(draft: Draft, before: DeviceNow, readings: DeviceN
     const ref = { device: before.device, outlet }
     const host = policyIndex(draft.state.policy).hostsOfOutlet(outletKey(ref))[0]?.name
     if (host === undefined) continue
-    // A hub or a BMC may report an unknown state briefly after a command, so it takes two such readings in a row.
+    // A smart-home hub or a BMC may briefly report an unknown state after a command, so only two such readings in a row
+    // count as a fault.
     const wasUnknown = before.readings[outlet]?.state === 'unknown'
     const faults = outletFaults(ref, host, reading).filter(({ code }) => wasUnknown || code !== 'outlet-unreadable')
     if (faults.length === 0) continue

@@ -134,7 +134,7 @@ function keepPolledOutlets(
   )
 }
 
-/** Drops polled readings that are older than the reading from a command. */
+/** Drops polled readings that are older than the reading that a switching command has already returned. */
 function dropStaleReadings(
   known: Readonly<Record<string, Reading>>,
   taken: Readonly<Record<string, Reading>>,
@@ -165,7 +165,7 @@ export function observeDeviceFailure(draft: Draft, device: string, code: string,
   })
 }
 
-/** Pins the identity on first contact, and reports whether the device matches its pin. */
+/** Stores a device's identity on first contact, and reports whether the device still has that identity. */
 export function checkIdentity(
   draft: Draft,
   device: string,
@@ -260,7 +260,10 @@ export function suspectMapping(draft: Draft, host: string, sentence: string): vo
   )
 }
 
-/** An outlet that is off without a power operation was turned off by a person, or by the protection of its device. */
+/**
+ * Records changes to an outlet that the watchdog did not make. Such an outlet was switched by a person, or tripped the
+ * device's protection.
+ */
 function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   const key = outletKey(ref)
   const before: OutletRecord = draft.state.outlets[key] ?? { key }
@@ -269,7 +272,7 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   const wasOff = before.offOnPurpose !== undefined || before.personOffSince !== undefined
   if (reading.state === 'on') draft.put('outlets', key, { key, lastState: 'on', timerUntil: before.timerUntil })
   const tripped = tripOf(reading)
-  // The device may report the cause later than the state.
+  // The device may report that its protection tripped only after it has reported the outlet as off.
   if (reading.state === 'off' && before.personOffSince !== undefined && before.tripped === undefined && tripped) {
     draft.put('outlets', key, { ...before, tripped })
   }
@@ -302,7 +305,7 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   }
 }
 
-/** Starts the boot grace of the hosts on an outlet that was turned on by hand. */
+/** Gives the hosts on an outlet time to boot after the outlet was turned on by hand. */
 function startBootGrace(draft: Draft, ref: DeviceRef): void {
   for (const { name, bootGraceMs } of hostsOn(draft.state, ref)) {
     draft.putRecord(name, { bootGraceUntil: later(draft.now, bootGraceMs) })
@@ -340,7 +343,7 @@ function meterMayLag({ state, now }: Draft, { name }: HostPolicy): boolean {
   const { bootGraceUntil, backAt, outage } = recordOf(state, name)
   const seen = state.hostsNow[name]
   if (bootGraceUntil !== undefined || seen?.verdict === 'down') return true
-  // The first verdict of this process does not mean that the host has just started.
+  // The first probe result after the watchdog starts does not mean that the host itself has just started.
   const hasReturned =
     seen !== undefined && elapsedMs(roundOf(state).startedAt, seen.verdictSince) > 2 * state.policy.intervalMs
   const starts = [backAt, outage?.recoveredAt, hasReturned ? seen.verdictSince : undefined]

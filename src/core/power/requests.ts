@@ -46,8 +46,8 @@ export function blockerOf(state: State, target: string, purpose: Purpose): Power
 }
 
 /**
- * Returns the effective request for a target: the unblocked one with the highest-priority purpose, and the newest if
- * several tie. A hands-off request only blocks, so it never wins.
+ * Returns the effective request for a target, which is the unblocked one with the highest priority, or the newest if
+ * several tie. A `hands-off` request only blocks others, so it is never chosen.
  */
 export function winnerOf(state: State, target: string): PowerRequest | undefined {
   let winner: PowerRequest | undefined

@@ -2,8 +2,8 @@ import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 
 /**
- * Returns a host's power draw for display. It uses one level only, because a fallback meters the same power, and it
- * ignores unreachable devices.
+ * Returns a host's power draw for display. It uses the first reachable set of outlets that has a meter, because a
+ * fallback device measures the same power.
  */
 export function hostWatts({ devicesNow }: State, { levels }: HostPolicy): number | undefined {
   for (const level of levels) {

@@ -13,18 +13,18 @@ const findActiveRun = derived((runs: State['updateRuns']) =>
   Object.values(runs).find(({ ended }) => ended === undefined),
 )
 
-/** Returns the first unfinished host, which is the only one that the run may change. */
+/** Returns the first host that has not finished updating, which is the only one that the update may change. */
 export function currentHost(run: UpdateRun): HostUpdate | undefined {
   return run.hosts.find(({ step }) => step !== 'finished')
 }
 
-/** Returns the run if dpkg may be running on this host. */
+/** Returns the active update if dpkg may be running on this host. */
 export function installingOn(state: State, host: string): UpdateRun | undefined {
   const run = liveRun(state)
   return run?.hosts.some((each) => each.host === host && each.upgrade?.state === 'running') ? run : undefined
 }
 
-/** Reports whether the run has paused itself and needs an operator. */
+/** Reports whether the update has stopped because of a problem and needs an operator. */
 export function hasStopped({ paused }: UpdateRun): boolean {
   return paused !== undefined && paused.by === undefined
 }

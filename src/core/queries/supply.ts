@@ -15,7 +15,10 @@ export const NO_REPLY_BLOCKS_MS = 10 * 60_000
 const MIN_EMPTY_AFTER_MS = 30 * 60_000
 const DEFAULT_EMPTY_AFTER_MS = 2 * 3_600_000
 const EMPTY_MARGIN_MS = 10 * 60_000
-/** The additional time that recovery waits after the battery must be empty, if no other UPS reports mains. */
+/**
+ * The additional time that recovery waits after the battery has certainly run out, if no other UPS confirms that mains
+ * is present.
+ */
 const UNCONFIRMED_MAINS_WAIT_MS = 30 * 60_000
 
 export function unitOf(policy: UpsPolicy, name: string): UnitPolicy | undefined {
@@ -53,8 +56,8 @@ export function reportsOutputOff(now: UnitNow | undefined): boolean {
 
 /**
  * Returns the power source of a UPS, which is unknown if it was never read. If it stops responding on battery, it
- * counts as on battery until the battery must be empty. If it stops responding on mains, it is unknown for as long as a
- * power failure may be starting.
+ * counts as on battery until the battery has certainly run out. If it stops responding on mains, it is unknown for as
+ * long as a power failure may be starting.
  */
 export function supplyOf(state: State, unit: UnitPolicy, now: At): Supply {
   const row = state.upsUnits[unit.name]
@@ -71,9 +74,9 @@ export function supplyOf(state: State, unit: UnitPolicy, now: At): Supply {
 
 /**
  * Returns why recovery no longer waits for a UPS whose state is unknown, or undefined if it still waits. Its upsd may
- * run on the dead host, and anything that still runs after the battery must be empty is on mains. Another UPS can
- * confirm this; otherwise it is assumed after a further delay. This process must have waited for a while itself,
- * because the clock may have jumped.
+ * run on the dead host, and anything that outlasts the battery must be on mains. Another UPS can confirm this;
+ * otherwise it is assumed after a further delay. The watchdog must also have waited since its own start, because the
+ * clock may have jumped.
  */
 export function whyUpsNoLongerBlocks(state: State, unit: UnitPolicy, now: At): string | undefined {
   const silentSince = state.upsNow[unit.name]?.silentSince
@@ -109,8 +112,8 @@ function deliversMains(state: State, policy: UpsPolicy, name: string, now: At): 
 }
 
 /**
- * Returns the host's UPSes that are on battery, or none if its `onBatteryWhen` setting means that the host itself is
- * not.
+ * Returns the host's UPSes that are on battery. The list is empty if the host has `onBatteryWhen: all` and another of
+ * its UPSes still delivers mains power.
  */
 export function batteriesOf(state: State, policy: UpsPolicy, host: UpsHostPolicy, now: At): readonly UnitRow[] {
   const rows: UnitRow[] = []

@@ -154,8 +154,8 @@ function openOutage(draft: Draft, host: HostPolicy, now: HostNow): void {
 }
 
 /**
- * Locks the host out and alerts once the cycle limit is reached and the last boot grace is over. Returns the updated
- * refusals.
+ * Locks the host out and alerts once it has reached the power cycle limit and has failed to boot after the last cycle.
+ * Returns the updated refusals.
  */
 function lockOutAtLimit(
   draft: Draft,
@@ -245,7 +245,7 @@ function requestCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
     blocks: [],
     until: { renewedAt: draft.now, ttlMs: host.offHoldMs + host.bootGraceMs + REQUEST_TTL_MS },
   })
-  // The operation starts at once, so that the guards of the next host see it in flight.
+  // The operation starts at once, so that the guards prevent a second host from being cycled at the same time.
   arbitrateTarget(draft, host.name)
 }
 

@@ -6,8 +6,8 @@ import { policyIndex } from '../state/policy-index.ts'
 import { type At, elapsedMs } from '../time.ts'
 
 /**
- * Tracks since when each cluster has had too many unresponsive hosts, and reports the start and end of a storm.
- * `inDoubt` is the number of hosts that may be unresponsive.
+ * Tracks how long each cluster has had too many unresponsive hosts, and reports when that starts and ends. `inDoubt` is
+ * the number of hosts that may be unresponsive.
  */
 export function watchStorms(
   draft: Draft,
@@ -15,14 +15,14 @@ export function watchStorms(
   unresponsive = unresponsiveHosts(draft.state),
 ): void {
   const round = roundOf(draft.state)
-  // During the start-up grace, hosts may simply not have been probed yet.
+  // During the start-up grace period, hosts may simply not have been probed yet.
   if (elapsedMs(round.graceFrom, draft.now) < draft.state.policy.startupGraceMs) return
   const storms: Record<string, At> = {}
   let changed = false
   for (const cluster of policyIndex(draft.state.policy).clusters.keys()) {
     const limit = stormLimit(draft.state, cluster)
     const since = round.storms[cluster]
-    // Usually too few hosts are in doubt for a storm, so counting them can be skipped.
+    // Counting is skipped in the usual case, in which too few hosts are unhealthy to exceed the limit.
     const names = inDoubt > limit ? unresponsive(cluster).names : []
     if (names.length > limit) {
       storms[cluster] = since ?? draft.now

@@ -62,7 +62,7 @@ function finishVerification(draft: Draft, host: HostPolicy, verifying: Verifying
   if (boot === 'unknown' && !reached(verifying.until, draft.now)) return draft.wakeBy(verifying.until)
   if (boot === 'new') {
     draft.putRecord(host.name, { verifying: undefined, mappingSuspect: undefined, mappingVerifiedAt: draft.now })
-    // A verification that an older version began stored no outlets, and always used the first level.
+    // Older versions did not store the outlets of a verification, and always used the host's primary outlets.
     proveOutlets(draft, host.name, verifying.outlets ?? (host.levels[0] ?? []).map(outletKey))
     const how = verifying.sawSilence
       ? 'went down and came back with its outlet'

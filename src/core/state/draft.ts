@@ -19,7 +19,10 @@ import type {
 /** Sleeps are capped, because a clock that boots in 1970 puts deadlines decades away. */
 const MAX_SLEEP_MS = 3_600_000
 
-/** A decision in progress. Each change is immediately visible to the later steps. */
+/**
+ * Collects the state changes, events and effects of one decision. Each change is immediately visible to the later
+ * steps.
+ */
 export class Draft {
   readonly now: At
   readonly changes: Change[] = []

@@ -44,7 +44,7 @@ class PolicyIndex {
     return this.#byCluster
   }
 
-  /** Returns the hosts that have an outlet on the device, on any level. */
+  /** Returns the hosts that have an outlet on the device, including those that use it as a fallback. */
   hostsOfDevice(device: string): readonly HostPolicy[] {
     this.#byDevice ??= groupHosts(this.#policy.hosts, (host) => allOutlets(host).map((ref) => ref.device))
     return this.#byDevice.get(device) ?? NONE
@@ -57,7 +57,7 @@ class PolicyIndex {
   }
 }
 
-/** Returns the outlets of all levels of a host. */
+/** Returns all outlets of a host, including those on its fallback devices. */
 export function allOutlets({ levels }: Pick<HostPolicy, 'levels'>): readonly DeviceRef[] {
   return levels.flat()
 }

@@ -25,20 +25,26 @@ export type Policy = {
   readonly heldAlertAfterMs: number
   /** An unresponsive host that draws at most this much counts as shut down rather than hung. 0 disables the guard. */
   readonly standbyWatts: number
-  /** After a storm has lasted this long with healthy reference targets, one host is power-cycled as a test. */
+  /**
+   * If too many hosts have been down for this long although the reference targets respond, one host is power-cycled as
+   * a test.
+   */
   readonly stormCanaryAfterMs: number
   /** The poll interval of the power devices, so that a broken one is noticed before it is needed. */
   readonly deviceCheckMs: number
-  /** Overrides `OFF_SEND_DEADLINE_MS` if the watchdog's clock runs faster than that of the devices. */
+  /**
+   * Overrides the deadline for sending an OFF command, for when the watchdog's clock runs faster than that of the
+   * devices.
+   */
   readonly offLeavesWithinMs?: number
   readonly hosts: readonly HostPolicy[]
   readonly references: readonly ReferencePolicy[]
   readonly devices: readonly DevicePolicy[]
   /** The names of the built-in alerts that are disabled. */
   readonly disabledAlerts?: readonly string[]
-  /** Undefined if no UPS is configured. */
+  /** The UPS configuration, or undefined if no UPS is configured. */
   readonly ups?: UpsPolicy
-  /** Undefined if rolling updates are not configured. */
+  /** The configuration of rolling updates, or undefined if they are disabled. */
   readonly updates?: UpdatesPolicy
 }
 
@@ -51,7 +57,7 @@ export type HostPolicy = {
   readonly cluster: string
   /** The name of its Proxmox node, or `NO_NODE`. If it is missing, the node is found by name or address. */
   readonly node?: string
-  /** The host's probes, such as `icmp` or `https:8006`, each with the most that it can prove. */
+  /** The host's probes, such as `icmp` or `https:8006`, each with what a reply proves about the host. */
   readonly channels: readonly { readonly name: string; readonly proves: 'kernel' | 'userland' | 'none' }[]
   /**
    * The host's outlets. Those of one level are switched together, and the next level is the fallback. A host without
@@ -78,7 +84,7 @@ export type ReferencePolicy = {
   readonly name: string
   readonly address: string
   readonly channels: readonly string[]
-  /** Set for an automatic reference target, which is used only if no other target could respond. */
+  /** Whether this reference target was added automatically. It is then used only if no other target could respond. */
   readonly standsIn?: true
 }
 

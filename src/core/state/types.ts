@@ -38,7 +38,7 @@ export type HostRecord = {
     readonly intent: string
     readonly outlets?: readonly string[]
     readonly sawSilence: boolean
-    /** The times at which the outlets were off, and on again. */
+    /** The time at which the outlets were verified off. `since` is when they were turned back on. */
     readonly offAt?: At
     readonly since: At
     readonly until: At
@@ -201,9 +201,9 @@ export type RoundNow = {
   readonly storeOk: boolean
   readonly brokenChannels: readonly string[]
   readonly stopping: boolean
-  /** Whether some breadcrumbs of an earlier process have not been read yet. */
+  /** Whether some breadcrumb files, which record outlets that an earlier process turned off, have not been read yet. */
   readonly marksUnread?: boolean
-  /** Undefined for a single instance. */
+  /** The state of the other instances, or undefined if the watchdog runs as a single instance. */
   readonly pair?: PairNow
 }
 
@@ -224,7 +224,7 @@ export type Feeds = {
  * What the members of one Proxmox cluster report about the configured hosts. Hosts that are not its nodes are omitted.
  */
 export type PeersView = {
-  /** The time at which the trusted view was read. */
+  /** The time at which this view of the cluster was read from a reliable node. */
   readonly at: At
   readonly quorate: boolean
   /** The hosts that are nodes of the cluster, whether online or offline. */
@@ -266,7 +266,10 @@ export type PeerReports = {
   readonly quorate: boolean
   /** The nodes that saw the host as a member at their last poll. */
   readonly seenBy: readonly string[]
-  /** The voters that might have quorum if none of the reporting nodes has it. It is undefined until they are known. */
+  /**
+   * The unreachable voters that could have quorum if none of the reporting nodes has it. It is undefined until they are
+   * known.
+   */
   readonly elsewhere?: UnseenVotes
 }
 
@@ -304,7 +307,7 @@ export type Change = {
   }
 }[CollectionName]
 
-/** A change to a collection whose rows a service decides on. The core stores them and may read them. */
+/** A state change that comes from a service outside the core. The core only stores and reads these rows. */
 export type ServiceChange = Extract<Change, { readonly collection: 'disarms' | 'guestRecords' }>
 
 /** An event for the history. It is stored in the same transaction as the state changes. */
@@ -338,7 +341,7 @@ export type DevicePoll =
 /** An input to the core. */
 export type Input =
   /**
-   * The process has started. `unreadBreadcrumbs` is set if there are too many breadcrumbs to read at start-up, and
+   * The process has started. `unreadBreadcrumbs` is set if there are too many breadcrumb files to read at start-up, and
    * `lastId` is their highest operation ID.
    */
   | {
@@ -348,8 +351,8 @@ export type Input =
       readonly unreadBreadcrumbs?: { readonly lastId: number }
     }
   /**
-   * Delivers, in batches, the breadcrumbs that were too numerous for start-up. The first batch arrives once all have
-   * been read.
+   * Delivers, in batches, the breadcrumb files that were too numerous to read at start-up. The first batch arrives once
+   * all have been read.
    */
   | { readonly kind: 'marks-found'; readonly breadcrumbs: readonly FoundBreadcrumb[] }
   /** A new configuration. `moved` lists the hosts whose address or probes have changed. */
@@ -368,7 +371,9 @@ export type Input =
   | { readonly kind: 'power-site'; readonly site: PowerSite }
   | { readonly kind: 'action-result'; readonly action: string; readonly result: ActionResult }
   | { readonly kind: 'update-order'; readonly order: UpdateOrder }
-  /** An observation for an update. `run` and `turn` are the values from when it began. */
+  /**
+   * An observation for a rolling update. `run` and `turn` identify the state of the update when the observation began.
+   */
   | {
       readonly kind: 'update-observation'
       readonly run: string
@@ -398,7 +403,7 @@ export type Input =
       /** The subject of the alert, such as a channel. It is empty if the alert has only one instance. */
       readonly subject: string
       readonly holds: boolean
-      /** Labels that the subject does not imply. An alert keeps those that it fired with. */
+      /** Additional labels for the alert. They do not change while the alert is firing. */
       readonly labels?: Readonly<Record<string, string>>
       /** A message that says why the alert fires or how it ended. It never contains a secret. */
       readonly sentence: string

@@ -4,7 +4,7 @@ export type UpsPolicy = {
   readonly hosts: readonly UpsHostPolicy[]
   /** The stages, in order. Everything keeps running until the first is due. */
   readonly stages: readonly StagePolicy[]
-  /** A shorter time on battery is recorded, but does not start the plan. */
+  /** A power failure that is shorter than this is recorded, but does not start the plan. */
   readonly debounceMs: number
   /** The battery runtime that the plan keeps in reserve. */
   readonly marginMs: number
@@ -20,9 +20,9 @@ export type UpsPolicy = {
   readonly haDeadlineMs: number
   /** Mains has to last this long before it counts as back. */
   readonly stableMs: number
-  /** No host is switched on below this charge. */
+  /** The minimum battery charge at which hosts are started again. */
   readonly returnChargePercent: number
-  /** The time that a host gets to start by its firmware setting after mains returns. */
+  /** The time to wait for a host's firmware to power it on after mains returns. */
   readonly firmwareWaitMs: number
   /** A host that does not respond this long after being switched on is reported and tried again. */
   readonly bootPatienceMs: number
@@ -54,7 +54,7 @@ export type UpsHostPolicy = {
 
 export type StagePolicy = {
   readonly name: string
-  /** The stage is due as soon as any of these conditions is met. */
+  /** The triggers of the stage. It begins as soon as any one of them is met. */
   readonly afterMs?: number
   readonly chargeBelowPercent?: number
   readonly runtimeBelowMs?: number

@@ -18,7 +18,7 @@ function stopIf(holds: boolean, code: string, sentence: string): Hold[] {
   return holds ? [{ code, sentence, lasting: true }] : []
 }
 
-/** Returns the hold for a power failure, if there is one. Unlike other holds, a run waits for it without a deadline. */
+/** Returns a reason to wait if a power failure is in progress. An update waits for it to end without a deadline. */
 export function powerObjection(state: State, now: At): Hold | undefined {
   return holdsOn(state, 'update', {}, now, ['battery'])[0]
 }
@@ -107,7 +107,7 @@ export function cephObjections({ ceph }: UpdateSite): Hold[] {
  */
 export function startObjections(state: State, policy: UpdatesPolicy, context: HostContext, now: At): Hold[] {
   const { site, node, alerts, patching } = context
-  // Another instance may go down with this host, which could cost etcd its majority.
+  // Another watchdog instance may go down with this host, which could cost etcd its majority.
   const isDegraded = state.alerts['WatchdogPairDegraded/']?.raised?.holds === true
   const { missingPrivileges: missing, replication } = site
   const stale = replication.filter(({ isStale }) => isStale).map(({ job }) => job)

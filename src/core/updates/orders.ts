@@ -38,7 +38,9 @@ function dispatchOrder(draft: Draft, order: UpdateOrder): OrderResponse {
   return order.order === 'resume' ? resume(draft, run, order) : abort(draft, run, order)
 }
 
-/** Creates a run. The canary goes first, and the watchdog's own host goes last even if it is the canary. */
+/**
+ * Creates a rolling update. The canary host goes first, and the watchdog's own host goes last even if it is the canary.
+ */
 export function newRun(
   state: State,
   options: RunOptions,

@@ -25,7 +25,7 @@ const ACTION_LIMIT_MS = 10 * 60_000
 /** Deadlines do not expire this soon after a start, so that the watchdog can first observe the cluster. */
 const START_GRACE_MS = 2 * 60_000
 
-/** Edits the active run during one decision. Every change is written straight to the draft. */
+/** Edits the active rolling update during one decision. Every change is written to the pending state immediately. */
 export class UpdateRunEditor {
   readonly draft: Draft
   readonly policy: UpdatesPolicy
@@ -62,7 +62,7 @@ export class UpdateRunEditor {
     this.set({ hosts: this.run.hosts.map((each) => (each.host === name ? { ...each, ...part } : each)) })
   }
 
-  /** Replaces the moves of the same guests, and appends the others. */
+  /** Stores the progress of the given guests, replacing any earlier entries for them. */
   setGuests(moves: readonly GuestMove[]): void {
     if (moves.length === 0) return
     const all = new Map([...this.host.guests, ...moves].map((move) => [move.guest, move]))
@@ -119,7 +119,10 @@ export class UpdateRunEditor {
     return movesGuests ? this.policy.migrationDeadlineMs : this.policy.waitDeadlineMs
   }
 
-  /** Reports whether there are objections. If so, the run waits, or stops if one of them needs an operator. */
+  /**
+   * Reports whether any condition blocks the update. If so, the update waits, or stops if a condition needs an
+   * operator.
+   */
   isHeldBy(objections: readonly Hold[]): boolean {
     const lasting = objections.filter((objection) => objection.lasting)
     const shown = lasting.length > 0 ? lasting : objections
@@ -130,7 +133,7 @@ export class UpdateRunEditor {
     return true
   }
 
-  /** Reports whether this was the last action and it was acknowledged. */
+  /** Reports whether the given action was the last one sent, and was accepted. */
   hasDone(work: UpdateWork): boolean {
     const { lastAction } = this.run
     return lastAction?.what === describeWork(work, this.host) && lastAction.taken === true
@@ -170,7 +173,7 @@ export class UpdateRunEditor {
     return undefined
   }
 
-  /** Like `tryTo`, but stops the run once the attempts are used up. */
+  /** Sends an action with retries, and stops the update once the attempts are used up. */
   send(work: UpdateWork, marks?: Partial<HostUpdate>): void {
     const failure = this.tryTo(work, marks)
     if (failure !== undefined) this.stop(`${work.do}-failed`, failure)

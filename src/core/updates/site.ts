@@ -24,7 +24,7 @@ export type SiteSources = {
 
 const ESSENTIAL_SECTIONS: readonly Section[] = ['status', 'resources', 'ha', 'tasks']
 const QUORUM_SECTIONS: readonly Section[] = ['votes', 'qdevice']
-/** The sections that are read again for each observation. */
+/** The parts of the cluster's status that are fetched again for each observation. */
 export const SITE_SECTIONS: readonly Section[] = [...ESSENTIAL_SECTIONS, ...QUORUM_SECTIONS, 'replication', 'ceph']
 const REPLICATION_SLACK_S = 600
 
@@ -124,7 +124,7 @@ function isStale({ failures, lastSyncS, nextSyncS, durationS, fresh }: Replicati
 function missingPrivileges({ nodes }: ClusterModel, permissions: Permissions | undefined, hasCeph: boolean): string[] {
   if (permissions === undefined) return []
   const major = majorOf(nodes.map(({ version }) => version))
-  // Without the `views` privileges, guests are hidden and a full host looks empty.
+  // Without read privileges, the API hides guests, so a host that is full of guests would look empty.
   return (['views', 'host-updates', ...(hasCeph ? (['ceph-flags'] as const) : [])] as const)
     .flatMap((feature) => missingFor(feature, permissions, major))
     .map(({ privilege, path }) => `${privilege} on ${path}`)

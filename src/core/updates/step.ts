@@ -68,8 +68,8 @@ function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
 }
 
 /**
- * Reports whether a host has come up after the run stopped waiting for it. It may run guests for days, so it needs its
- * alerts and recovery back.
+ * Reports whether a host has come up after the update gave up waiting for it. It may then run guests for days, so its
+ * alerts and recovery must be enabled again.
  */
 function isUpAfterStop(state: State, run: UpdateRun): boolean {
   const host = currentHost(run)
@@ -97,8 +97,8 @@ export function nextObservationRequest(state: State, run: UpdateRun, now: At): W
 }
 
 /**
- * Reports whether the run does nothing for now. A reboot is still monitored during an operator's pause, because nothing
- * else would report a hang.
+ * Reports whether the update is paused or stopped. A reboot is still monitored during an operator's pause, because
+ * nothing else would report a hang.
  */
 function isIdle(run: UpdateRun, { step }: HostUpdate): boolean {
   return hasStopped(run) || (run.paused !== undefined && step !== 'booting')
@@ -192,8 +192,8 @@ function runRestoreStep(
 }
 
 /**
- * Keeps recovery from acting on the current host. A paused run releases the host, unless dpkg or a reboot is in
- * progress.
+ * Keeps recovery from acting on the host that is being updated. A paused update releases the host, unless dpkg or a
+ * reboot is in progress.
  */
 function keepLease(draft: Draft): void {
   const run = liveRun(draft.state)

@@ -38,7 +38,7 @@ function clamped(edit: OutageEditor): Partial<OutageEditor['outage']> {
   const { now, outage } = edit
   const units: Record<string, OutageUnit> = {}
   for (const unit of Object.values(outage.units)) {
-    // The time during which the watchdog was down counts as on battery only as far as the clock shows it.
+    // The watchdog's own downtime counts as time on battery, unless the clock was set back in the meantime.
     const since = unit.since === undefined ? {} : { since: clampToNow(unit.since, now) }
     units[unit.unit] = { ...unit, ...since, meteredAt: undefined }
   }
@@ -65,7 +65,7 @@ function resumed(edit: OutageEditor, host: HostProgress): Partial<HostProgress> 
   const isOurs = state.policy.hosts.find(({ name }) => name === host.host)?.runsHere === true
   const wasOn = host.since.bootId === now.bootId
   const isGoing = host.step === 'preparing' || host.step === 'stopping-guests' || host.step === 'shutting-down'
-  // The watchdog is running, so its host has rebooted since.
+  // The watchdog is running in a new boot, so its own host must have completed the shutdown.
   if (isOurs && !wasOn && isGoing) return { ...part, step: 'off', offAt: clampToNow(host.since, now) }
   return part
 }

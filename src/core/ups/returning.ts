@@ -46,7 +46,8 @@ function isOnBatteryAgain(edit: OutageEditor): boolean {
 
 function mayReturn(edit: OutageEditor): void {
   const { policy, outage, state, now } = edit
-  // The last known status counts, even if an earlier process read it, so the restart waits for a UPS to report mains.
+  // The last known UPS status counts, even from before a restart of the watchdog, so that no host is started until a
+  // UPS reports mains.
   const isCarried = edit
     .hosts()
     .some(({ fed }) => isUnderForcedShutdown(state, fed) || onBattery(state, policy, fed, now))

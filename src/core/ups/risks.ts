@@ -19,7 +19,7 @@ export type PlanRisk = {
 
 export type PlanRiskCode = 'ha-stays-armed' | 'no-access' | 'no-way-down' | 'no-way-up' | 'carries-us' | 'too-short'
 
-/** The nodes of a cluster, as far as they matter for Wake-on-LAN. */
+/** The nodes of a cluster, with the facts that decide whether they can be woken by Wake-on-LAN. */
 export type WakingSite = {
   readonly nodes: readonly {
     readonly node: string

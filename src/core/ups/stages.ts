@@ -14,7 +14,7 @@ import type { OutageEditor } from './outage-edit.ts'
 import { type DueReason, dueFor } from './timing/due.ts'
 import { reviewPostponement } from './timing/postpone.ts'
 
-/** Advances the shutdown stages while on battery, or while a committed stage finishes. */
+/** Advances the shutdown stages while on battery, or while a stage that can no longer be cancelled is finishing. */
 export function runStages(edit: OutageEditor): void {
   noteUrgency(edit)
   reviewPostponement(edit)
@@ -30,7 +30,7 @@ export function runStages(edit: OutageEditor): void {
   latchCompletedForcedShutdowns(edit)
 }
 
-/** Reports a low battery or a forced shutdown once for as long as it lasts. */
+/** Reports a low battery or a forced shutdown, once per occurrence. */
 function noteUrgency(edit: OutageEditor): void {
   const { state, policy, outage, now } = edit
   for (const host of edit.hosts()) {
@@ -56,7 +56,7 @@ function runStage(edit: OutageEditor, index: number): void {
   if (own.length === 0 && !isShedding) return
   const first = own[0]?.due ?? due[0]?.due
   if (first !== undefined && stage.begunAt === undefined) {
-    // A plan that began in dry-run goes through its stages, to report them.
+    // A plan that began in dry-run mode still steps through its stages, so that they are reported.
     const holds = edit.outage.dryRun ? [] : holdsOn(edit.state, 'power-stage', {}, edit.now, ['dry-run'])
     if (holds.length > 0) return holdStage(edit, index, first)
     beginStage(edit, index, first, own)
@@ -66,10 +66,7 @@ function runStage(edit: OutageEditor, index: number): void {
   for (const { host } of own) prepare(edit, index, host)
 }
 
-/**
- * Reports a stage that dry-run mode blocks. It stays due, and begins once the mode is `act`. Its `why` records that it
- * was reported.
- */
+/** Reports, once, a stage that dry-run mode blocks. The stage stays due, and begins when the mode changes to `act`. */
 function holdStage(edit: OutageEditor, index: number, due: DueReason): void {
   const stage = edit.outage.stages[index]
   if (stage === undefined || stage.why !== undefined) return
@@ -179,7 +176,7 @@ function finishStages(edit: OutageEditor): void {
   })
 }
 
-/** Marks a completed forced shutdown as latched, so that hosts that boot later are not shut down again. */
+/** Marks a completed forced shutdown as handled, so that hosts that boot later are not shut down again. */
 function latchCompletedForcedShutdowns(edit: OutageEditor): void {
   for (const row of Object.values(edit.state.upsUnits)) {
     if (row.fsd !== 'ordered') continue

@@ -20,7 +20,7 @@ import { runStages } from './stages.ts'
 
 /**
  * Runs the power failure plan, which shuts hosts down in stages and restarts them later. It runs before power requests
- * are arbitrated, so that its leases are renewed before others can replace them.
+ * are evaluated, so that it keeps control of its hosts.
  */
 export function stepPower(draft: Draft, input: Input): void {
   const { ups } = draft.state.policy
@@ -56,8 +56,8 @@ function abandonOutage(draft: Draft): void {
 }
 
 /**
- * Begins a power failure once a host has been on battery for the debounce time, or at once on a forced shutdown or a
- * low battery.
+ * Starts the power failure plan once a host has been on battery for the debounce time, or at once on a forced shutdown
+ * or a low battery.
  */
 function beginOutage(draft: Draft, policy: UpsPolicy): OutageEditor | undefined {
   const rows = new Map<string, UnitRow>()

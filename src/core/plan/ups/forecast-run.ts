@@ -148,7 +148,8 @@ export class ForecastRun {
     for (const event of decision.events) this.events.push({ ...event, afterMs: this.nowMs })
     this.#wakeAtMs = decision.wakeAt === undefined ? undefined : this.nowMs + decision.wakeAt.monoMs - now.monoMs
     for (const effect of decision.effects) this.#act(effect)
-    // Probes requested together are answered together, so that starting many hosts does not take one decision each.
+    // Probes that were requested together return their results in one batch, which keeps the simulation fast when many
+    // hosts start.
     const asked = decision.effects.flatMap((effect) => (effect.kind === 'probe' ? effect.hosts : []))
     if (asked.length > 0) this.#soon(SECOND, () => ({ kind: 'probed', evidence: this.#evidence(0, asked) }))
   }

@@ -33,7 +33,8 @@ export class SiteModel {
   readonly #sites = new Map<string, PowerSite>()
   readonly #guests = new Map<string, Guest[]>()
   /**
-   * The time per cluster from which no LRM holds its watchdog. A cluster has no entry while HA manages its services.
+   * The time at which all LRMs of each cluster have released their watchdogs. A cluster has no entry while HA manages
+   * its services.
    */
   readonly #quietFromMs = new Map<string, number>()
   /** The hosts that lost power while running because their battery ran out. */
@@ -79,7 +80,7 @@ export class SiteModel {
     else this.#off(host)
   }
 
-  /** Cuts the power of a host whose UPS is empty. */
+  /** Cuts the power of a host whose UPS battery is empty. */
   cut(host: string, atMs: number): void {
     if (!this.runs(host)) return
     this.lost.push({ host, atMs })
@@ -90,7 +91,7 @@ export class SiteModel {
     return this.lost.find((each) => each.host === host)?.atMs
   }
 
-  /** Boots a host that had lost power when mains returns, as its firmware is assumed to do. */
+  /** When mains returns, boots a host that had lost power, as its firmware is assumed to do. */
   powered(host: string, nowMs: number): void {
     if (this.lostAtMs(host) !== undefined && !this.runs(host)) this.boot(host, nowMs)
   }
@@ -253,7 +254,10 @@ export class SiteModel {
     }
   }
 
-  /** If HA only ignores its services, the LRMs keep their watchdogs for another ten minutes. */
+  /**
+   * Simulates disarming or arming HA. If the services are only set to `ignored`, the LRMs keep their watchdogs for
+   * another ten minutes.
+   */
   #setHa({ do: what, cluster, way }: Extract<PlanAction, { do: 'quiet-ha' | 'arm-ha' }>, nowMs: number): void {
     if (what === 'quiet-ha') {
       this.#quietFromMs.set(cluster, nowMs + (way === 'ignore' ? LRM_IDLE_MS : 0))

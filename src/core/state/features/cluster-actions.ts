@@ -8,7 +8,7 @@ import type { At } from '../../time.ts'
 export type ClusterAction =
   /** Makes HA release the node watchdogs, and completes once that is verified. */
   | ({ readonly do: 'quiet-ha' } & HaReleaseMethod)
-  /** Undoes a `quiet-ha` that used the same method, and completes once that is verified. */
+  /** Reverts the `quiet-ha` action with the same method, and completes once HA is verified to be armed. */
   | ({ readonly do: 'arm-ha' } & HaReleaseMethod)
   /** Sets or clears these flags, in this order. */
   | { readonly do: 'ceph-flags'; readonly set: boolean; readonly flags: readonly CephFlag[] }
@@ -109,8 +109,8 @@ export function describeAction(action: ClusterAction & { readonly cluster: strin
 }
 
 /**
- * The stored record of an action and its retries. Its owner keeps it in its own row, so it is committed before the
- * action is sent. The field names are part of the released format.
+ * The stored record of an action and its retries. It is part of the state of the feature that sends the action, so it
+ * is committed first. The field names are part of the released format.
  */
 export type Attempt = {
   readonly attempts: number

@@ -19,7 +19,10 @@ export type DisarmRow = {
   readonly rearmAt?: At
   /** Whether the operator accepts that a reset of the node could cost quorum. */
   readonly acceptsQuorumLoss: boolean
-  /** Whether this row owns the disarming of HA: it has requested it, is about to, or has joined another owner. */
+  /**
+   * Whether this request is responsible for arming HA again, because it has disarmed HA, is about to, or shares that
+   * with another request.
+   */
   readonly haAsked: boolean
   /** Whether watchdog-mux has been, or is about to be, masked or stopped. */
   readonly muxTouched: boolean

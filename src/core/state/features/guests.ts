@@ -20,7 +20,10 @@ export function parseWatchdogSetting(setting: string): WatchdogDevice {
   return { model: setting.includes('ib700') ? 'ib700' : 'i6300esb', action }
 }
 
-/** The device cannot be hot-plugged: `next` replaces `current` when Proxmox next starts the VM. */
+/**
+ * The watchdog settings of a VM. The device cannot be hot-plugged, so `next` replaces `current` only when Proxmox next
+ * starts the VM.
+ */
 export type WatchdogSettings = {
   readonly current?: WatchdogDevice
   readonly next?: WatchdogDevice
@@ -75,13 +78,16 @@ export type ResetSource = 'journal' | 'agent' | 'balloon' | 'status'
 export type GuestRecord = {
   readonly counts: Readonly<Record<ResetCause, number>>
   /**
-   * The last watchdog expiry, the sources that have reported it, and the number of counted expiries not yet seen in the
-   * journal.
+   * The last expiry of the VM's watchdog, the sources that reported it, and the number of expiries that the node's
+   * journal does not show yet.
    */
   readonly last?: { readonly at: At; readonly seenBy: readonly ResetSource[]; readonly unlogged: number }
-  /** The newest journal lines that were counted. */
+  /** The newest lines of the node's journal that were already counted as expiries. */
   readonly lines: readonly string[]
-  /** The resets by recovery in the last 24 hours and in this outage, which count towards the limits. */
+  /**
+   * The resets that the watchdog performed in the last 24 hours and in this outage, which count towards the reset
+   * limits.
+   */
   readonly resets: readonly At[]
   readonly outageResets: number
   /** Facts that are valid only for one QEMU process. */
@@ -95,7 +101,7 @@ export type GuestRecord = {
   }
 }
 
-/** The observations from an unbroken series of polls. They are not stored, and are collected again after a gap. */
+/** The observations of a VM from consecutive polls. They are not stored, and are collected again after a gap. */
 export type GuestObservations = {
   readonly sample?: VmSample
   readonly sampledAt?: At
@@ -110,7 +116,7 @@ export type GuestObservations = {
   readonly aliveAt?: At
   /** The time since which the VM has been `running` without any sign of life. */
   readonly stillSince?: At
-  /** The number of unanswered agent pings since `stillSince`. */
+  /** The number of unanswered guest agent pings since the VM last showed a sign of life. */
   readonly misses?: number
   /** The time of the first unanswered ping since the agent last replied, regardless of other signs of life. */
   readonly agentLostAt?: At

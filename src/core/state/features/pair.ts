@@ -38,5 +38,5 @@ export type PairNow = {
   readonly aloneSince?: Readonly<Record<string, At>>
 }
 
-/** An ON that a former leader may still send by itself. */
+/** An outlet that a former leader turned off, and may still turn back on. */
 export type FormerLeaderPendingOn = { readonly operation: string; readonly until: At }

@@ -15,7 +15,9 @@ export type PowerRequest = {
   readonly id: string
   /** A counter that increases with each change, so that an operation knows which version of the request it serves. */
   readonly revision: number
-  /** A host's name, `outlet:DEVICE/OUTLET` for a bare outlet, or `*` for every host (hands-off only). */
+  /**
+   * The target, which is a host's name, `outlet:DEVICE/OUTLET` for an outlet without a host, or `*` to pause all hosts.
+   */
   readonly target: string
   readonly purpose: Purpose
   /** The user or component that made the request, such as `cli:root` or `recovery`. */
@@ -79,14 +81,14 @@ export type Leg = {
   readonly identityOk?: boolean
   /** The number of attempts of the current step. */
   readonly attempts: number
-  /** The earliest time for this leg's next command. */
+  /** The earliest time at which the next command for this outlet may be sent. */
   readonly nextAt?: At
   /** The time at which the device's timer will turn the outlet on, if it is armed. */
   readonly deviceTimerAt?: At
   readonly timerArmed?: 'yes' | 'refused' | 'disarmed'
   /** The time until which an OFF that was sent may still take effect. */
   readonly offMayLandUntil?: At
-  /** Set in the transaction that queues the first OFF. From then on, the watchdog must turn the outlet back on. */
+  /** The time at which the first OFF command was committed. From then on, the watchdog must turn the outlet back on. */
   readonly offCommittedAt?: At
   readonly offConfirmedAt?: At
   readonly onSentAt?: At
@@ -120,7 +122,9 @@ export type PowerOperation = {
   readonly createdAt: At
   readonly holdMs: number
   readonly allOffAt?: At
-  /** The time at which this process first saw a restored off period, which lasts at most `holdMs` from then. */
+  /**
+   * The time at which a restarted process first found the outlets off. They stay off for at most `holdMs` from then.
+   */
   readonly holdSeenAt?: At
   readonly mustBeOnBy?: At
   /** The final probe of the host before the first OFF. */
@@ -129,7 +133,10 @@ export type PowerOperation = {
     readonly answeredAt?: At
     readonly alive?: boolean
     readonly sentence?: string
-    /** Whether an OFF based on this probe had no effect, so that the next OFF needs a new probe. */
+    /**
+     * Whether the OFF command that followed this probe had no effect, so that the host must be probed again before a
+     * retry.
+     */
     readonly spent?: boolean
   }
   /** The reason why the operation is being aborted. Outlets that it turned off are still turned back on. */
@@ -147,10 +154,7 @@ export type PowerOperation = {
   readonly onFailedTold?: boolean
 }
 
-/**
- * The final probe or operator request behind an OFF is stale after this time. An OFF that has not been sent by then is
- * dropped.
- */
+/** An OFF command is dropped unless it is sent within this time of the final probe or the operator's request. */
 export const OFF_SEND_DEADLINE_MS = 5_000
 
 export type CommandOp = 'identify' | 'read' | 'arm' | 'disarm' | 'off' | 'on'
@@ -164,7 +168,7 @@ export type Command = {
   readonly op: CommandOp
   readonly attempt: number
   readonly epoch: number
-  /** An OFF that could not be sent by then is not sent at all. */
+  /** The deadline for sending an OFF command. After it, the command is dropped. */
   readonly sendBefore: At
   /**
    * The seconds after which the device turns the outlet on by itself. It is set for `arm` and the `off` that follows.

@@ -33,7 +33,7 @@ export type BootFacts = {
    * if it can.
    */
   readonly noOneShot?: string
-  /** The kernel that `try-kernel` made the default, until `end-trial`. */
+  /** The previous kernel, which is the boot default while a new kernel is being tried. */
   readonly fallbackKernel?: string
 }
 

@@ -4,7 +4,7 @@ import type { HaRequestedState } from './cluster-actions.ts'
 import type { HostFacts, PendingUpgrade } from './update-host.ts'
 import type { SiteGuest } from './ups-site.ts'
 
-/** The hosts to read for the next decision. The cluster of each host is read as well. */
+/** The hosts whose state an update needs for its next step. The cluster of each host is read as well. */
 export type WantedObservation = readonly {
   readonly host: string
   readonly cluster: string
@@ -17,7 +17,7 @@ export type WantedObservation = readonly {
 
 /** One observation of the hosts and clusters. An update always decides from a fresh observation. */
 export type UpdateObservation = {
-  /** The time at which the hosts had been read. The clusters are read after that. */
+  /** The time at which the last host was read. The clusters are read after that. */
   readonly at: At
   /** Local time, in minutes since Monday 00:00. */
   readonly minuteOfWeek: number
@@ -59,17 +59,17 @@ export type Volume = {
   readonly content: 'images' | 'rootdir' | 'iso'
   /** Whether a snapshot refers to the volume. The saved memory of a snapshot does not count. */
   readonly hasSnapshot: boolean
-  /** False if `replicate=0` excludes the volume from replication. */
+  /** Whether the volume is replicated. It is false if the volume has `replicate=0`. */
   readonly replicates: boolean
 }
 
-/** A cluster's distance from losing quorum. Votes are counted as in corosync's votequorum(5). */
+/** Describes how close a cluster is to losing quorum. Votes are counted as in corosync's votequorum(5). */
 export type QuorumMargin = {
   readonly quorate: boolean
   readonly expectedVotes: number
   readonly neededVotes: number
   readonly presentVotes: number
-  /** The number of arbitrary further nodes that can fail without losing quorum. */
+  /** The number of additional nodes that can fail, whichever they are, without the cluster losing quorum. */
   readonly survivesFailures: number
   readonly qdevice: QDevice['state']
   /**
@@ -82,13 +82,13 @@ export type QuorumMargin = {
   /** Whether losing each online node would cost quorum. */
   readonly losingCosts: Readonly<Record<string, boolean>>
   /**
-   * The margin of the nodes that still reach the QDevice, set only if others do not. The fields above then describe the
-   * nodes without it, and decisions use those because such nodes lose quorum first.
+   * The quorum margin of the nodes that still reach the QDevice. It is set only if other nodes do not. The other fields
+   * then describe those other nodes, and decisions use them because such nodes lose quorum first.
    */
   readonly withQdevice?: QuorumMargin
 }
 
-/** The state of a cluster with quorum, as far as an update needs it. */
+/** The state of a quorate cluster, limited to what a rolling update needs. */
 export type UpdateSite = {
   readonly margin: QuorumMargin
   /** A description of any disagreement between the nodes' views. */
@@ -101,7 +101,7 @@ export type UpdateSite = {
     readonly busy?: string
     /** The resources that HA manages, with their requested states. */
     readonly services: readonly HaRequestedState[]
-    /** The nodes whose LRM holds the watchdog, or may. */
+    /** The nodes whose LRM may be holding the node's watchdog. */
     readonly holding: readonly string[]
     /** Whether HA can be disarmed as a whole, which needs pve-ha-manager 5.1.3. */
     readonly canDisarm: boolean

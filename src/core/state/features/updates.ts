@@ -3,7 +3,7 @@ import type { At } from '../../time.ts'
 import type { ActionOf, ActionResult, Attempt, HaReleaseMethod } from './cluster-actions.ts'
 import type { HostAction } from './update-host.ts'
 
-/** The `updates:` section; config/schema/updates.ts describes each field. */
+/** The `updates` section of the configuration. Each field is described in config/schema/updates.ts. */
 export type UpdatesPolicy = {
   readonly hosts: readonly string[]
   readonly windows: readonly UpdateWindow[]
@@ -114,9 +114,12 @@ export type HostUpdate = {
   /** The storages that were active before the update, and must be active again after a reboot. */
   readonly storages: readonly string[]
   readonly guests: readonly GuestMove[]
-  /** Guests that were stopped before the reboot, which starts them because of `onboot`. Each is shut down again. */
+  /**
+   * The stopped guests that the reboot will start because of their `onboot` setting. Each is shut down again
+   * afterwards.
+   */
   readonly keptStopped?: readonly string[]
-  /** Set if a guest in `keptStopped` could not be shut down again. */
+  /** Whether a guest that the reboot started unintentionally could not be shut down again. */
   readonly leftRunning?: true
   /** These three fields are set before their action is sent, and removed once it is undone. */
   readonly maintenance?: true
@@ -129,7 +132,7 @@ export type HostUpdate = {
   readonly haRelease?: HaReleaseMethod & { readonly isUndoing?: true }
   /** Whether an earlier run fell back to the running kernel, which stays the default until a newer one has booted. */
   readonly hadFallback?: boolean
-  /** Set if the host has replied to probes since the run stopped waiting for its boot. */
+  /** Whether the host has replied to probes since the update gave up waiting for it to boot. */
   readonly upSinceStop?: true
   /**
    * The state of the upgrade unit. It is `running` from before the unit starts until the host reports otherwise,
@@ -150,10 +153,11 @@ export type HostUpdate = {
     readonly survivor?: string
   }
   /**
-   * The uptimes of the other nodes in seconds, when they were first observed. A stop or a power failure clears them.
+   * The uptimes of the other nodes in seconds, when they were first observed. They are cleared if the update stops or
+   * mains fails.
    */
   readonly uptimes?: Readonly<Record<string, number>>
-  /** The boot ID of the canary during its observation period. */
+  /** The boot ID of the canary host at the start of its observation period, which is used to detect a reboot. */
   readonly observedBootId?: string
   /** A problem that stops the run once this host is back in service. */
   readonly trouble?: Hold
@@ -198,16 +202,16 @@ export type UpdateAction = {
   readonly limitMs: number
 }
 
-/** The last action of a run. A run sends one at a time, so it needs only one attempt. */
+/** The last action that an update sent. Actions run one at a time, so a single record is enough. */
 export type SentAction = Attempt & {
   readonly id: string
   /** A description of the action in the imperative. */
   readonly what: string
-  /** Set for a migration, whose attempts are counted per guest regardless of the target. */
+  /** The guest and source node of a migration, so that its attempts are counted together even if the target changes. */
   readonly subject?: string
-  /** The epoch of the process that sent it. A later process never gets its result. */
+  /** The start counter of the watchdog process that sent the action. A later process never receives the result. */
   readonly epoch: number
-  /** The time at which the action was sent or, once it has a result, ended. */
+  /** The time at which the action finished, or was sent if it has no result yet. */
   readonly at: At
   readonly result?: ActionResult
 }

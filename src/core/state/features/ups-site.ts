@@ -30,8 +30,8 @@ export type UpsReading = {
   readonly at: At
   readonly hearing: UpsPollOutcome
   /**
-   * The number of the connection, counted from 1 in this process. A change between two connections was not observed as
-   * it happened.
+   * The sequence number of the connection to upsd, starting at 1. If it differs between two readings, changes in
+   * between may have been missed.
    */
   readonly connection: number
   /**
@@ -62,7 +62,7 @@ export type UpsReading = {
   readonly sentence?: string
 }
 
-/** The state of a Proxmox cluster, as far as the power failure plan needs it. Hosts have their configured names. */
+/** The state of a Proxmox cluster, limited to what the power failure plan needs. Hosts have their configured names. */
 export type PowerSite = {
   readonly cluster: string
   readonly at: At
@@ -70,7 +70,7 @@ export type PowerSite = {
   readonly trusted: boolean
   readonly nodes: readonly SiteNode[]
   readonly guests: readonly SiteGuest[]
-  /** The guests that were running in the last trusted report to this process. It is set only if `trusted` is false. */
+  /** The guests that were running when the cluster last had quorum. It is set only if `trusted` is false. */
   readonly lastRunning?: readonly SiteGuest[]
   readonly ha: SiteHa
   readonly quorum?: { readonly present: number; readonly needed: number; readonly qdeviceVotes: number }
@@ -121,7 +121,7 @@ export type SiteGuest = {
 }
 
 export type SiteHa = {
-  /** Whether no LRM holds or can take a node's watchdog, because HA manages nothing or is disarmed without a freeze. */
+  /** Whether no node can fence itself, because HA manages nothing or is disarmed in a mode other than `freeze`. */
   readonly quiet: boolean
   /** The nodes whose LRM may hold the watchdog. */
   readonly holding?: readonly string[]

@@ -26,7 +26,10 @@ export type UnitRow = {
   readonly fsd: 'none' | 'latched' | 'ordered'
   readonly chargePercent?: number
   readonly runtimeMs?: number
-  /** The sensors that have reported a non-zero value. A zero from any other sensor means that the UPS lacks it. */
+  /**
+   * The sensors that have ever reported a non-zero value. If any other sensor reads zero, the UPS is assumed not to
+   * have it.
+   */
   readonly tells?: readonly ('charge' | 'volts')[]
 }
 
@@ -106,7 +109,10 @@ export type OutageUnit = {
 export type StageProgress = {
   readonly name: string
   readonly plan: StagePolicy
-  /** Time on battery that replaces `plan.afterMs` while an operator's postponement is in force. */
+  /**
+   * The postponed time on battery at which the stage begins. It replaces the configured time while an operator's
+   * postponement applies.
+   */
   readonly postponedToMs?: number
   readonly begunAt?: At
   /** The time at which the UPS last reported being on battery, if the stage began while it was not responding. */
@@ -117,7 +123,9 @@ export type StageProgress = {
    */
   readonly committedAt?: At
   readonly finishedAt?: At
-  /** Set if the stage waits for the last one, because it would cost quorum while HA is armed. */
+  /**
+   * The reason why the stage is delayed until the last stage, which happens if it would cost quorum while HA is armed.
+   */
   readonly deferred?: string
 }
 
@@ -180,7 +188,10 @@ export type ClusterProgress = {
   readonly haFollowedAt?: At
   readonly haAsk: Attempt
   readonly ceph: 'clear' | 'setting' | 'set' | 'clearing'
-  /** The flags that the plan may have set. It is undefined if an earlier version set them, which always set all six. */
+  /**
+   * The Ceph flags that the plan may have set. It is undefined in records from earlier versions, which always set six
+   * flags.
+   */
   readonly cephFlags?: readonly CephFlag[]
   readonly cephAsk: Attempt
   readonly replicated: readonly string[]

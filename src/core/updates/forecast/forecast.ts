@@ -22,8 +22,8 @@ import type { HostForecast, UpdateForecast } from './types.ts'
 const TURNS_PER_HOST = 100
 const TURNS_PER_GUEST = 10
 /**
- * A run places all remaining guests again after each migration, which takes quadratic time to simulate. Above this
- * number of guests, the forecast keeps the first placement.
+ * An update recomputes the migration targets of all remaining guests after each migration, which takes quadratic time
+ * to simulate. Above this number of guests, the forecast keeps the first targets.
  */
 const MAX_GUESTS_PLACED_AGAIN = 20
 
@@ -111,7 +111,10 @@ function forecastHost(question: UpdateForecastInput, update: HostUpdate, startMs
   }
 }
 
-/** Records objections instead of waiting or stopping, so that the simulation continues. */
+/**
+ * An update editor for forecasts. It records blocking conditions instead of waiting or stopping, so that the simulation
+ * continues.
+ */
 class ForecastRunEdit extends UpdateRunEditor {
   readonly objections: Hold[] = []
 

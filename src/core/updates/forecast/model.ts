@@ -12,12 +12,12 @@ const GUEST_MS = 30_000
 const UPGRADE_MS = 60_000
 const PACKAGE_MS = 3_000
 const REBOOT_MS = 3 * 60_000
-/** Assumes Gigabit Ethernet. The time to copy local disks is not included. */
+/** The assumed migration speed, which is that of Gigabit Ethernet. The time to copy local disks is not included. */
 const BYTES_PER_MS = 110_000
 /** Matches the reboot reason for a new kernel. */
 const NEW_KERNEL = /^kernel (\S+)/
 
-/** Simulates one host and its cluster, assuming that all objections have cleared and every action succeeds. */
+/** Simulates one host and its cluster, assuming that nothing blocks the update and every action succeeds. */
 export class HostModel {
   facts: HostFacts
   #site: UpdateSite
@@ -53,7 +53,7 @@ export class HostModel {
     this.#isChanged = true
   }
 
-  /** Returns the remaining guest actions of the current step, for the current placement and in the order of the run. */
+  /** Returns the remaining guest actions of the current step, in the order in which the update would run them. */
   guestWork({ step, guests: moves }: HostUpdate): readonly UpdateWork[] {
     const isLeaving = step === 'entering-maintenance' || step === 'draining'
     return (isLeaving ? moves : moves.toReversed()).flatMap((move): UpdateWork[] => {
@@ -108,7 +108,7 @@ export class HostModel {
         }
         const isHaReleased = survivorOf(this.site, this.#node) !== undefined
         for (const { guest, onboot, ha, isStoppedInHa } of guestsOn(this.site, this.#node)) {
-          // While HA is released, the boot also starts HA guests. Those that the run has shut down still have to be
+          // While HA is disarmed, the boot also starts HA guests. Those that the update has shut down still have to be
           // started through HA.
           if (onboot && (!ha || (isStoppedInHa && isHaReleased))) this.#setGuest(guest, { running: true })
         }

@@ -8,7 +8,7 @@ export type UpdateForecast = {
   /** The time until the next update window, or 0 if the run would begin at once. */
   readonly startsInMs: number
   readonly takesMs: number
-  /** The objections that apply to several hosts or to the whole run. */
+  /** The blocking conditions that apply to several hosts or to the whole update. */
   readonly objections: readonly Hold[]
   readonly hosts: readonly HostForecast[]
 }
@@ -17,7 +17,7 @@ export type HostForecast = {
   readonly host: string
   readonly canary: boolean
   readonly runsWatchdog: boolean
-  /** The pending packages. It is undefined if the host could not be checked, which its objections explain. */
+  /** The pending packages. It is undefined if the host could not be checked, and `objections` then gives the reason. */
   readonly packages?: PendingUpgrade['packages']
   /** The reasons for a reboot, or an empty list if none is needed. */
   readonly rebootReasons: readonly string[]

@@ -6,7 +6,7 @@ import { placeGuests } from '../placement.ts'
 import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-edit.ts'
 import { guestIn, runningOn } from '../site.ts'
 
-/** Proxmox's own default for a guest without `down=`. */
+/** The shutdown timeout that Proxmox uses for a guest without a `down=` setting. */
 export const GUEST_DOWN_MS = 180_000
 
 /**
@@ -27,7 +27,10 @@ export function enterMaintenance(edit: UpdateRunEditor, context: HostContext): v
   edit.send({ do: 'maintenance', target: context.node.node, enable: true }, { maintenance: true })
 }
 
-/** A rule that prefers this node makes HA refuse the migration, or undo it. */
+/**
+ * Reports whether HA has to choose the guest's target. An HA rule that prefers this node makes HA refuse a requested
+ * migration, or undo it.
+ */
 function isLeftToHa({ host }: UpdateRunEditor, move: GuestMove): boolean {
   return move.way === 'migrate' && (move.returns > 0 || host.notes.includes(leftToHa(move)))
 }

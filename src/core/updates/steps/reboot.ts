@@ -31,7 +31,7 @@ export function triesKernel(policy: UpdatesPolicy, boot: BootFacts): boolean {
 export function reboot(edit: UpdateRunEditor, context: InspectedHostContext): void {
   const { facts, site } = context
   const { bootId, boot } = facts
-  // A power failure or a person has rebooted the host in the meantime, which also consumes a one-shot entry.
+  // The host has already been rebooted by a person or a power failure, which also uses up a one-shot boot entry.
   if (edit.host.reboot !== undefined && edit.host.reboot.bootId !== bootId) return edit.go('booting')
   if (rebootReasonsOf(facts).length === 0) return edit.go('starting-guests', { result: 'updated' })
   if (!isDrained(edit, context)) return edit.go('entering-maintenance')
@@ -124,8 +124,8 @@ function handleHostUnreachable(edit: UpdateRunEditor, expected: Reboot, sshError
   // The operator who aborted the run may be working at the console.
   if (run.abortedBy !== undefined)
     return edit.stop('reboot-hung', `${late}. To end the run without it, abort with --force.`)
-  // After a hang during shutdown, the one-shot entry is still unused, so it takes a second cycle to reach the fallback
-  // kernel.
+  // After a hang during shutdown, the one-shot boot entry is still unused, so it takes a second power cycle to reach
+  // the fallback kernel.
   const maxCycles = trial === 'set' ? 2 : 1
   if (policy.onHungReboot !== 'cycle' || run.paused || subject === undefined || expected.cycles >= maxCycles) {
     return edit.stop('reboot-hung', `${late}. Check its console.`)

@@ -16,7 +16,8 @@ const ONBOOT_MS = 90_000
 
 /** Starts the guests that were shut down, unless Proxmox already has. HA guests follow after the maintenance ends. */
 export function startGuests(edit: UpdateRunEditor, context: HostContext): void {
-  // HA ignores the shutdown of a guest that it regards as stopped, so it is armed only after those are down again.
+  // HA ignores the shutdown of a guest that it regards as stopped, so such guests are shut down before HA is armed
+  // again.
   if (edit.host.haRelease !== undefined && edit.host.keptStopped?.length) {
     if (!stopGuestsStartedByReboot(edit, context)) return
     if (context.node.startsGuests || mayStillStart(edit)) return waitForOnboot(edit, context)
@@ -82,7 +83,8 @@ function noteReturned(edit: UpdateRunEditor, context: HostContext): void {
 }
 
 function isBack({ node }: HostContext, { way }: GuestMove, guest: UpdateGuest | undefined): boolean {
-  // A reboot while HA was released starts the guest without HA, which would shut it down again.
+  // If the host rebooted while HA was disarmed, the guest started without HA's knowledge, and HA would shut it down
+  // again.
   if (way === 'shut-down' && guest?.isStoppedInHa) return false
   return guest?.node === node.node && guest.running === true && guest.lock !== 'migrate'
 }
@@ -126,8 +128,8 @@ export function returnGuests(edit: UpdateRunEditor, context: HostContext): void 
 }
 
 /**
- * Reports whether the update has to undo a setting. One that was already in place was made by hand, and stays. No other
- * feature owns a setting while a run takes steps.
+ * Reports whether the update has to undo a cluster setting. A setting that existed before the update was made by hand,
+ * and is kept. No other feature can own one while an update is active.
  */
 function hasToUndo({ draft, host }: UpdateRunEditor, setting: SharedSetting): boolean {
   return ownersOf(draft.state, host.cluster, setting).some(({ id }) => id === 'update')
@@ -139,8 +141,8 @@ function guestsNotBack({ host }: UpdateRunEditor): readonly GuestMove[] {
 }
 
 /**
- * Takes the next step for one guest. Returns true once it is back or has been given up, so that one failure does not
- * block the others.
+ * Takes the next step to restore one guest. Returns true once the guest is back or restoring it has failed for good, so
+ * that one failure does not block the others.
  */
 function bringBack(edit: UpdateRunEditor, context: HostContext, move: GuestMove, guest: UpdateGuest): boolean {
   const isHome = guest.node === context.node.node
@@ -180,7 +182,7 @@ function migrateBack(edit: UpdateRunEditor, context: HostContext, move: GuestMov
   return failure !== undefined && giveUp(edit, move, `${name} stays on ${node}. ${failure}${lastFailureOf(guest)}`)
 }
 
-/** Reports whether that node has the new packages while the current host does not. */
+/** Reports whether the named node has the new packages while the current host does not. */
 function isNewer({ run, host: own }: UpdateRunEditor, { site }: HostContext, name: string): boolean {
   if (own.work?.packages === 0 || own.upgrade?.state === 'done') return false
   const host = site.nodes.find(({ node }) => node === name)?.host

@@ -29,7 +29,8 @@ export function releaseWatchdogs(edit: UpdateRunEditor, { site, node }: HostCont
 
 function releaseFor({ host, run }: UpdateRunEditor, { canDisarm, services }: HostContext['site']['ha']): HaRelease {
   const known = host.haRelease
-  // The client refuses to disarm HA while one node still has an older version, such as after the first host's upgrade.
+  // The Proxmox API client refuses to disarm HA while one node still has an older version, such as after the first
+  // host's upgrade.
   const isRefused = run.lastAction?.result?.code === 'not-supported'
   if (known?.way !== 'ignore' && canDisarm && !isRefused) return { way: 'disarm' }
   // A resource that is ignored already is no longer listed, so its requested state has to be kept from the earlier attempt.

@@ -24,7 +24,8 @@ export function upgrade(edit: UpdateRunEditor, context: InspectedHostContext): v
   if (host.work?.restartsCluster === true || host.work?.rebootReasons.length !== 0) {
     if (!releaseWatchdogs(edit, context)) return
   }
-  // A unit runs only once, so a start that may have been lost keeps its name, and only a failure gets a new one.
+  // Each systemd unit runs only once. A start that may have been lost is repeated under the same unit name, and only a
+  // failed upgrade gets a new name.
   const attempt = (host.upgrade?.attempt ?? 1) + (host.upgrade?.state === 'failed' ? 1 : 0)
   const { changedFiles, upgradeDeadlineMs: deadlineMs } = policy
   edit.send(

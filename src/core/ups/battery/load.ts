@@ -6,7 +6,8 @@ import { type At, elapsedMs } from '../../time.ts'
 import type { OutageEditor } from '../outage-edit.ts'
 
 /**
- * The assumed share of a UPS's load that is not hosts, such as switches and its own losses, if that is not measured.
+ * The assumed share of a UPS's load that comes from other equipment, such as switches, and from its own losses, if that
+ * is not measured.
  */
 const ASSUMED_OTHER_LOAD_RATIO = 0.2
 
@@ -75,7 +76,7 @@ export function hostLoadPercent(
   return parts.length === 0 ? undefined : Math.max(...parts)
 }
 
-/** Returns a host's power draw from the meters of its first level, or undefined if one of them has no reading. */
+/** Returns a host's power draw from the meters of its primary outlets, or undefined if one of them has no reading. */
 function wattsOf(state: State, host: string): number | undefined {
   const refs = state.policy.hosts.find(({ name }) => name === host)?.levels[0] ?? []
   if (refs.length === 0) return undefined
@@ -116,7 +117,8 @@ function meterDischarge(edit: OutageEditor, unit: string, before: OutageUnit | u
   const { now, state } = edit
   if (before?.since === undefined) {
     const since = state.upsUnits[unit]?.since ?? now
-    // The start is backdated only if it was observed in this boot.
+    // The time on battery is counted from the start of the power failure only if that was observed since the last
+    // reboot.
     const from = before === undefined && since.bootId === now.bootId ? since : now
     return { unit, onBatteryMs: 0, wattMs: 0, ...before, since: from, meteredAt: now }
   }

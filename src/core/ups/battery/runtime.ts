@@ -17,9 +17,9 @@ export function drainingUnits(state: State, policy: UpsPolicy, host: UpsHostPoli
 }
 
 /**
- * Reports whether an on-battery status may be acted on. A stored status from the same boot may be, after a short wait.
- * One from an earlier boot may not, because mains may have returned long ago, and shutting down again would cause a
- * boot loop.
+ * Reports whether an on-battery status is reliable enough to act on. A stored status from the same boot is, after a
+ * short wait. One from an earlier boot is not, because mains may have returned long ago, and shutting down again would
+ * cause a boot loop.
  */
 function mayActOn(state: State, row: UnitRow, now: At): boolean {
   if (state.upsNow[row.unit]?.heard !== undefined) return true
@@ -43,7 +43,10 @@ export type Battery = {
   readonly low: boolean
 }
 
-/** Returns the remaining battery of a host: that of its worst UPS with `any`, or of its best with `all`. */
+/**
+ * Returns the remaining battery of a host. With `onBatteryWhen: any` its weakest UPS counts, and with `all` its
+ * strongest.
+ */
 export function batteryOf(
   state: State,
   policy: UpsPolicy,

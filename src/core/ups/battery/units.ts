@@ -92,8 +92,9 @@ function needsPersisting(row: UnitRow, before: UnitRow): boolean {
 }
 
 /**
- * Classifies the FSD flag. It stays set after power returns, so obeying it at start-up would cause repeated shutdowns.
- * It is obeyed only if it appeared during one connection, or while the UPS was continuously on battery.
+ * Classifies the forced shutdown (FSD) flag. It stays set after power returns, so obeying it at start-up would cause
+ * repeated shutdowns. It is obeyed only if it appeared while the watchdog was connected, or while the UPS was
+ * continuously on battery.
  */
 function classifyFsd(
   draft: Draft,

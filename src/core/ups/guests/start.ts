@@ -13,8 +13,7 @@ const AUTOSTART_WAIT_MS = 3 * 60_000
 const GUEST_START_DEADLINE_MS = 30 * 60_000
 
 /**
- * Starts the guests that ran before the power failure, in order. Returns true once each is running or has been given
- * up.
+ * Starts the guests that ran before the power failure, in order. Returns true once each is running or has timed out.
  */
 export function startGuests(edit: OutageEditor): boolean {
   const groups = [...groupByShutdownOrder(Object.values(edit.outage.guests))].reverse()

@@ -13,8 +13,8 @@ const HARD_STOP_MS = 30_000
 const MIN_DOWN_MS = 20_000
 
 /**
- * Records the running guests of all staged hosts before the first node of a cluster shuts down. The cluster may be
- * unable to report them later, and they have to be restarted.
+ * Records the running guests of all hosts that the plan will shut down, before the first node of a cluster goes down.
+ * The cluster may be unable to report them later, and they have to be restarted.
  */
 export function rememberGuests(edit: OutageEditor, name: string): void {
   for (const host of edit.hosts()) {
@@ -45,7 +45,7 @@ export function collectGuests(edit: OutageEditor, host: HostProgress): void {
   }
 }
 
-/** Leaves guests with an unknown state, as on a node without quorum, to the node's own shutdown. */
+/** Skips guests whose state is unknown, such as on a node without quorum. They stop when their node shuts down. */
 function leaveUnknown(edit: OutageEditor, host: HostProgress): void {
   const site = edit.site(host.cluster)
   for (const guest of edit.guestsOn(host.host)) {
@@ -190,8 +190,8 @@ export function noteStopped(edit: OutageEditor, guest: GuestProgress): void {
 }
 
 /**
- * Returns a guest's shutdown timeout. In an urgent shutdown, it is limited to the runtime that the node's own shutdown
- * leaves over.
+ * Returns a guest's shutdown timeout. In an urgent shutdown, it is shortened so that enough battery remains for the
+ * node's own shutdown.
  */
 function timeoutOf(edit: OutageEditor, { downMs, host }: GuestProgress): number {
   const part = host === undefined ? undefined : edit.outage.hosts[host]

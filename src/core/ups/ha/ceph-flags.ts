@@ -15,12 +15,12 @@ const TRIES = 3
 const FLAG: CephFlag = 'noout'
 
 /**
- * The flags that earlier versions set, in the order in which they are cleared. `pause` is first because it stops all
- * I/O.
+ * The Ceph flags that earlier versions set, in the order in which they are cleared. `pause` is first because it stops
+ * all I/O.
  */
 export const OLD_CEPH_FLAGS = ['pause', 'nodown', 'nobackfill', 'norebalance', 'norecover', 'noout'] as const
 
-/** Sets the flag before the first Ceph node shuts down. A failure never prevents the shutdown. */
+/** Sets Ceph's `noout` flag before the first Ceph node shuts down. A failure never prevents the shutdown. */
 export function setCephFlag(edit: OutageEditor, name: string): 'wait' | 'go' {
   const cluster = edit.cluster(name)
   const { ceph, cephAsk } = cluster
@@ -45,8 +45,8 @@ function oldFlagsOf(cluster: ClusterProgress): readonly CephFlag[] {
 }
 
 /**
- * Clears an earlier version's extra flags after an upgrade during a power failure, so that running guests regain their
- * storage.
+ * Clears the additional Ceph flags that an earlier version set, if the watchdog was upgraded during a power failure, so
+ * that running guests regain their storage.
  */
 export function releaseOldFlags(edit: OutageEditor): void {
   for (const cluster of Object.values(edit.outage.clusters)) {
@@ -68,8 +68,8 @@ export function noteCephFlags(edit: OutageEditor, name: string): void {
 }
 
 /**
- * Clears the plan's flags, and reports whether none is left. While `isPatient`, `noout` stays until Ceph is healthy, so
- * that OSDs that are still starting are not marked out.
+ * Clears the Ceph flags that the plan set, and reports whether all are cleared. If `isPatient` is true, `noout` stays
+ * until Ceph is healthy, so that OSDs that are still starting are not marked out.
  */
 export function clearCephFlags(edit: OutageEditor, name: string, isPatient: boolean): boolean {
   const cluster = edit.cluster(name)

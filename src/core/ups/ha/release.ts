@@ -82,8 +82,8 @@ function wasReadAfterRequest({ askedAt }: Attempt, { at, trusted }: PowerSite): 
 }
 
 /**
- * Waits for the LRMs to become idle, which cannot be sped up. One that misses the deadline must still have work of an
- * unknown kind.
+ * Waits for the LRMs to become idle and release their watchdogs, which cannot be sped up. An LRM that misses the
+ * deadline is assumed to be busy with other work.
  */
 function awaitLrms(edit: OutageEditor, { cluster }: ClusterProgress, followedAt: At): HaReleaseState {
   const leftMs = LRM_IDLE_MS + edit.policy.haDeadlineMs - elapsedMs(followedAt, edit.now)
@@ -161,7 +161,9 @@ export function mustRearmHa({ ha, haWay }: ClusterProgress): boolean {
   return haWay !== undefined && ha !== 'rearmed' && ha !== 'free'
 }
 
-/** Undoes what the plan did to HA, and reports whether nothing of that is left to do. It needs a view with quorum. */
+/**
+ * Arms HA again after a power failure, and reports whether that is complete. It needs a status from a node with quorum.
+ */
 export function armHa(edit: OutageEditor, name: string): boolean {
   const cluster = edit.cluster(name)
   // Any disarm attempt may have taken effect, regardless of its result.
@@ -188,7 +190,7 @@ export function armHa(edit: OutageEditor, name: string): boolean {
   return false
 }
 
-/** A frozen HA starts nothing, so its guests stay `ignored` until the plan has started them itself. */
+/** HA starts no guests in `freeze` mode, so its guests stay `ignored` until the plan has started them itself. */
 function isStartingPastFreeze(
   { outage }: OutageEditor,
   { cluster, ha, haWay }: ClusterProgress,

@@ -6,7 +6,7 @@ import { mayShutDown } from '../battery/runtime.ts'
 import type { OutageEditor } from '../outage-edit.ts'
 import { bootOf } from './signs-of-life.ts'
 
-/** Machines that get their power back together begin to count their uptime within this time of each other. */
+/** Machines that regain power at the same moment report boot times that differ by at most this much. */
 const BOOTED_TOGETHER_MS = 5 * 60_000
 
 /**
@@ -23,16 +23,18 @@ export function shutdownValidityOf(edit: OutageEditor, host: HostProgress, decid
   const { state, policy, outage, now } = edit
   if (mayShutDown(state, policy, outage, host.fed, now)) return isBatteryInDoubt(edit, host) ? 'unsure' : 'applies'
   const boot = bootOf(state, host.host)
-  // Without an uptime, only a process that has monitored the host since the decision knows that it never went down.
+  // If the host's uptime is unknown, a reboot can be ruled out only if the watchdog has been running since it decided
+  // on the shutdown.
   if (boot === undefined) return isAfter(roundOf(state).startedAt, decidedAt) ? 'unsure' : 'applies'
   if (isAfter(boot.at, decidedAt)) return 'booted'
-  // A host that lost its power cannot answer before mains is back, so an older uptime proves nothing.
+  // A host that lost power cannot respond before mains is back, so an uptime that was read before then does not rule
+  // out a reboot.
   return unitsOf(edit, host).every(({ since }) => elapsedMs(since, boot.readAt) >= 0) ? 'applies' : 'unsure'
 }
 
 /**
- * Reports whether the wait for an uptime is over. It counts from the return of mains or the start of this process,
- * whichever is later.
+ * Reports whether the watchdog has waited long enough for the host to report its uptime. The timeout counts from the
+ * return of mains or the start of this process, whichever is later.
  */
 export function hasWaitedForUptime(edit: OutageEditor, host: HostProgress): boolean {
   const changes = unitsOf(edit, host).flatMap(({ since }) => (since.bootId === edit.now.bootId ? [since] : []))
@@ -81,8 +83,8 @@ export function isBatteryInDoubt(edit: OutageEditor, host: HostProgress): boolea
 }
 
 /**
- * Reports whether `at`, an instant of this boot, is after `stored`. A machine without a clock battery boots with a past
- * date, so anything around or after this boot counts as later than anything from an earlier boot.
+ * Reports whether `at`, a time in the current boot, is later than `stored`. A machine without a clock battery boots
+ * with a date in the past, so any time around or after this boot counts as later than all times from earlier boots.
  */
 function isAfter(at: At, stored: At): boolean {
   return elapsedMs(stored, at) > 0 || (stored.bootId !== at.bootId && at.monoMs > -BOOTED_TOGETHER_MS)

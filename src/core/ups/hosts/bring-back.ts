@@ -19,7 +19,7 @@ const WAKE_LIMIT_MS = 20_000
 const WAKE_AGAIN_MS = 60_000
 const WAKE_TRIES = 5
 
-/** A host that still draws only standby power after this time has not received the packets. */
+/** If a host still draws only standby power after this time, it has not received the Wake-on-LAN packets. */
 const WAKE_TIMEOUT_MS = 2 * 60_000
 const RECHECK_MS = 5_000
 const WRITE_INTERVAL_MS = 15_000
@@ -30,7 +30,7 @@ const ALIVE_MS = 5_000
 
 /**
  * Starts the hosts in reverse order of their stages. Each stage waits for the previous one, up to a deadline. Hosts of
- * one stage boot in parallel, as far as their UPS allows.
+ * one stage boot in parallel if their UPS can carry the load.
  */
 export function restartHosts(edit: OutageEditor): void {
   const ranks = [...new Set(edit.hosts().map(({ stage }) => stage))].sort((a, b) => b - a)
@@ -214,8 +214,8 @@ function wake(edit: OutageEditor, host: HostProgress): void {
 }
 
 /**
- * Reports whether a packet may have started the host. If Wake-on-LAN is the last method, a host in standby gets a
- * second packet before it is given up.
+ * Reports whether a Wake-on-LAN packet may have started the host. If there is no further start method, a host that is
+ * still in standby gets a second packet.
  */
 function mayBoot({ state, now }: OutageEditor, { host, ask, fed, way }: HostProgress): boolean {
   if (ask.attempts === 0) return false

@@ -47,7 +47,10 @@ export function shutHostDown(edit: OutageEditor, name: string): void {
   }
 }
 
-/** Reports whether the shutdown may continue. It stops if mains returns before the stage is committed. */
+/**
+ * Reports whether a host's shutdown may continue. It is cancelled if mains returns before the first node of the stage
+ * has been told to shut down.
+ */
 function mayContinue(edit: OutageEditor, host: HostProgress): boolean {
   return edit.outage.stages[host.stage]?.committedAt !== undefined || isShutdownWarranted(edit, host)
 }
@@ -110,8 +113,8 @@ function prepare(edit: OutageEditor, host: HostProgress): void {
  */
 function isSiteAwaited(edit: OutageEditor, host: HostProgress): boolean {
   const { cluster, since } = host
-  // The list of configured clusters also arrives shortly after a start, but a cluster that was sent an HA action is
-  // certainly configured.
+  // The list of configured clusters is not available right after a start. But if the plan has already sent an HA action
+  // to a cluster, that cluster must be configured.
   const isAsked = feedsOf(edit.state).peersConfigured.includes(cluster) || edit.cluster(cluster).haWay !== undefined
   if (edit.site(cluster) !== undefined || !isAsked) return false
   const waitedMs = Math.min(elapsedMs(since, edit.now), elapsedMs(roundOf(edit.state).startedAt, edit.now))
@@ -190,7 +193,10 @@ function emptyHost(edit: OutageEditor, host: HostProgress): void {
   shutHostDown(edit, host.host)
 }
 
-/** dpkg may finish while the battery allows. Once mains is back, only the deadlines of the update end the wait. */
+/**
+ * Reports whether to delay a host's shutdown so that dpkg can finish, as long as the battery allows. Once mains is
+ * back, only the update's own deadlines end the wait.
+ */
 function awaitsUpgrade(edit: OutageEditor, host: HostProgress): boolean {
   const run = installingOn(edit.state, host.host)
   return run !== undefined && !cannotWait(edit, host) && (isShutdownWarranted(edit, host) || !hasStopped(run))
@@ -204,8 +210,8 @@ function describeGuestOutcome(edit: OutageEditor, { host }: HostProgress): strin
 }
 
 /**
- * Commits the stage, which then completes even if mains returns. If nodes shut down together, all their stages are
- * committed.
+ * Marks the stage as irreversible, so that it completes even if mains returns. If nodes shut down together, this
+ * applies to all their stages.
  */
 function commit(edit: OutageEditor, host: HostProgress): void {
   const stages = mustShutDownTogether(edit, host)

@@ -6,7 +6,10 @@ import type { PeersView, State } from '../../state/types.ts'
 import { type At, elapsedMs, later } from '../../time.ts'
 import type { OutageEditor } from '../outage-edit.ts'
 
-/** A host must be unresponsive for at least this long, because its network stack drops packets during shutdown. */
+/**
+ * A host counts as off only after it has been unresponsive for this long, because its network stack drops packets
+ * during shutdown.
+ */
 const OFF_PROOF_MS = 15_000
 /** The maximum age of the data that proves a host to be off. */
 const FRESH_MS = 45_000
@@ -121,7 +124,7 @@ function metersOf(state: State, refs: readonly DeviceRef[]): readonly Reading[] 
   return readings
 }
 
-/** Returns the outlets of the host's first level. Further levels only switch the same power by other means. */
+/** Returns the host's primary outlets. Its fallback devices only switch the same power by other means. */
 function refsOf(policy: HostPolicy): readonly DeviceRef[] {
   const known = new Set<string>()
   return (policy.levels[0] ?? []).filter((ref) => {

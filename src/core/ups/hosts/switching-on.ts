@@ -27,14 +27,15 @@ const WAIT_FOR_TURN_MS = 5_000
  * just be booting slowly.
  */
 const YIELD_MS = 5_000
-/** If a node responds within this time, its packet counts as sent at the time of the request. */
+/** If a node confirms a Wake-on-LAN request within this time, the packet counts as sent at the time of the request. */
 const PROMPT_MS = 5_000
 /** A battery whose charge fell this low may have run out between two polls. */
 const EMPTY_PERCENT = 5
 
 /**
- * Returns how long until the host's UPSes can take another start, or 0 if they can now. Booting hosts show in the load.
- * This applies to every attempt, because any packet may be the one that starts the host.
+ * Returns how long to wait until the host's UPSes can carry another booting host, or 0 if they can now. The reported
+ * load includes hosts that are already booting. Every attempt waits, because any Wake-on-LAN packet may be the one that
+ * starts the host.
  */
 export function untilUpsCanStartMs(edit: OutageEditor, host: HostProgress): number {
   return Math.max(0, ...host.fed.units.map((unit) => untilUnitCanStartMs(edit, host, unit)))
@@ -59,8 +60,8 @@ function untilUnitCanStartMs(edit: OutageEditor, host: HostProgress, unit: strin
 type Starts = { readonly fed: number; readonly started: readonly HostProgress[] }
 
 /**
- * Returns, for each UPS, its number of hosts and the starts that others must keep a gap from. Of the hosts that are up,
- * only the latest counts.
+ * Returns, for each UPS, the number of hosts that it powers and the recently started hosts that delay the next start.
+ * Of the hosts that are already up, only the last one started counts.
  */
 const startsIn = memoized((hosts: PowerOutage['hosts']): ReadonlyMap<string, Starts> => {
   const found = new Map<string, { fed: number; started: HostProgress[]; up?: HostProgress }>()
@@ -88,8 +89,8 @@ function isLater({ switchedOnAt }: HostProgress, than: HostProgress | undefined)
 }
 
 /**
- * Returns the remaining gap after this host's start, which is negative once it has passed. A host that is up has
- * finished its POST.
+ * Returns how long the next start must still wait after this host's start, or a negative value if the delay has passed.
+ * A host that is up has finished its POST, so it needs only the short delay.
  */
 function remainingGapMs(edit: OutageEditor, one: HostProgress, load: number | undefined): number {
   const at = switchedOnAt(edit, one)
@@ -132,8 +133,8 @@ export function powerSentAt({ legs }: PowerOperation): At | undefined {
 }
 
 /**
- * Returns when the last Wake-on-LAN packet was sent. The watchdog sends its own at once, but a node may send one at any
- * time before it responds.
+ * Returns when the last Wake-on-LAN packet was sent. The watchdog sends its own packets at once, but a node may send
+ * one at any time before it confirms the request.
  */
 export function wokenAt({ fed, ask }: HostProgress, now: At): At {
   const { askedAt = now } = ask
@@ -141,9 +142,9 @@ export function wokenAt({ fed, ask }: HostProgress, now: At): At {
 }
 
 /**
- * Returns how long until a host's outlet may be cycled, or 0 if it may now. Cycles run one at a time, so that a wrong
- * outlet is noticed. A host that is already off loses nothing, so it only waits until the previous host has power
- * again.
+ * Returns how long until a host's outlet may be cycled, or 0 if it can be cycled now. Cycles run one at a time, so that
+ * a wrong outlet is noticed. A host that is already off loses nothing, so it only waits until the previous host has
+ * power again.
  */
 export function untilTurnMs({ state, now }: OutageEditor, host: HostProgress, policy: HostPolicy | undefined): number {
   const isOff = host.offAt !== undefined

@@ -23,8 +23,8 @@ export type Budget = {
 }
 
 /**
- * Compares the runtime of a UPS with the time that its shutdown needs. Returns undefined if the plan shuts nothing down
- * on it.
+ * Compares the runtime of a UPS with the time needed to shut down its hosts. Returns undefined if the plan shuts none
+ * of them down.
  */
 export function budgetOf(state: State, policy: UpsPolicy, unit: string): Budget | undefined {
   const fed = policy.hosts.filter(({ units }) => units.includes(unit))

@@ -7,7 +7,8 @@ import { type Battery, batteryOf, urgencyOf } from '../battery/runtime.ts'
 import { HA_RELEASE_MS, lrmWaitMs, shutdownEstimateOf, stageDurationMs } from './budget.ts'
 
 /**
- * The minimum width of the runtime range in which a stage begins early, because the runtime that a UPS reports jumps.
+ * A stage that begins early because of the battery runtime has a window of at least this length, because the runtime
+ * that a UPS reports fluctuates.
  */
 const MIN_BAND_MS = 2 * 60_000
 
@@ -62,8 +63,8 @@ function dueByBudget(question: StageDueInput, index: number, { runtimeMs }: Batt
   const { marginMs } = question.policy
   const needMs = remainingShutdownMs(question, index)
   const waitMs = remainingLrmWaitMs(question, index)
-  // A stage begins early for the LRM wait only while that wait fits. Later, the nodes shut down together without
-  // waiting.
+  // A stage begins early to give HA time to release the watchdogs, but only if the battery lasts long enough for that.
+  // Otherwise the nodes shut down together without waiting.
   const isTimeToWait = runtimeMs >= needMs + waitMs && runtimeMs <= needMs + waitMs + Math.max(marginMs, MIN_BAND_MS)
   if (runtimeMs > needMs + marginMs && (waitMs === 0 || !isTimeToWait)) return undefined
   const ha = waitMs === 0 || !isTimeToWait ? '' : `, HA takes ${durationText(waitMs)} to release the node watchdogs`
@@ -121,7 +122,7 @@ export function spareMs(question: StageDueInput, index: number): number {
   return Math.min(runtimeMs - keptMs, dueByBatteryInMs(question, index, battery))
 }
 
-/** A stage that has not begun, with one check for each kind of host on battery that can make it due. */
+/** A stage that has not begun yet, with the inputs for each group of hosts on battery that can trigger it. */
 export type StageAhead = {
   readonly index: number
   readonly stage: StageProgress

@@ -9,12 +9,12 @@ import { batteryOf, drainingUnits, urgencyOf } from '../battery/runtime.ts'
 import type { OutageEditor } from '../outage-edit.ts'
 import { type StageAhead, type StageDueInput, spareMs, stagesAhead, stageTriggerMs } from './due.ts'
 
-/** A new process or leader has this long to read the guests of a cluster. */
+/** After a restart or a change of leader, a postponement ends unless the cluster's guests are read within this time. */
 const SITE_WAIT_MS = 60_000
 const MIN_DELAY_MS = 1_000
 
 export type Postponement = {
-  /** The next stage that is due by time on battery. */
+  /** The name of the next stage that is triggered by time on battery. */
   readonly stage: string
   readonly beginsInMs: number
   readonly delayMs: number
@@ -25,8 +25,8 @@ export type Postponement = {
 }
 
 /**
- * Delays the next stage that is due by the clock by `forMs`, or by as much as the battery allows. Later stages whose time
- * would come before that wait as well, so the order of the stages is kept.
+ * Delays the next time-triggered stage by `forMs`, or by as much as the battery allows. Later stages that would then
+ * come first are delayed too, so that the order of the stages is kept.
  */
 export function postponement(
   state: State,
@@ -85,8 +85,8 @@ function stageInProgress({ stages, dryRun }: PowerOutage): CodedFailure | undefi
 }
 
 /**
- * Returns why the battery cannot be relied on for a delay. A new postponement needs fresh data. One that is in force
- * outlasts the moments in which a new process or leader has not read the UPS and the cluster yet.
+ * Returns why the battery cannot be relied on for a delay. A new postponement needs fresh data. An existing one stays
+ * in effect while a restarted process or a new leader is still reading the UPS and the cluster.
  */
 function batteryObstacle(ahead: readonly StageAhead[], isNew: boolean): CodedFailure | undefined {
   for (const { state, policy, outage, host, now } of ahead.flatMap(({ questions }) => questions)) {
@@ -112,7 +112,10 @@ function batteryObstacle(ahead: readonly StageAhead[], isNew: boolean): CodedFai
   return undefined
 }
 
-/** Every remaining stage limits the delay, or a later one could fall due by its charge and overtake the postponed one. */
+/**
+ * Returns the longest possible delay. Every remaining stage limits it, because otherwise a later stage could be
+ * triggered by low charge and run before the postponed one.
+ */
 function maxDelayMs(ahead: readonly StageAhead[]): number {
   return Math.min(...ahead.flatMap(({ index, questions }) => questions.map((question) => spareMs(question, index))))
 }
