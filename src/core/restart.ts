@@ -203,7 +203,7 @@ function restoreFromBreadcrumb(draft: Draft, crumb: FoundBreadcrumb): void {
   })
   draft.report(
     'breadcrumb-honoured',
-    `Outlet ${key} of ${crumb.target} was turned off by the watchdog and the record of that was lost: it is being turned on.`,
+    `Outlet ${key} of ${crumb.target} was turned off by the watchdog, which then lost its state. The outlet is being turned on.`,
     about,
   )
 }

@@ -220,7 +220,7 @@ export const upsUnknown: HoldRule<'ups-unknown'> = {
     const names = unknownUnits(state, now)
     if (names.length === 0) return undefined
     const responds = names.length === 1 ? 'it responds' : 'they respond'
-    return `The state of UPS ${list(names)} is unknown, so a power failure cannot be ruled out until ${responds} or every battery must be empty.`
+    return `The state of UPS ${list(names)} is unknown, so a power failure cannot be ruled out until ${responds} or the batteries have certainly run out.`
   },
 }
 

@@ -246,7 +246,7 @@ function observeReferences(draft: Draft, number: number, byHost: EvidenceByHost)
     )
   } else if (round.isolatedSince !== undefined && referencesAnswer === true) {
     const ms = elapsedMs(round.isolatedSince, draft.now)
-    draft.report('self-isolated-over', `Reference targets answer again, after ${durationText(ms)}.`)
+    draft.report('self-isolated-over', `The reference targets are responding again after ${durationText(ms)}.`)
   }
   draft.put('roundNow', 'now', { ...round, round: number, at: draft.now, referencesAnswer, isolatedSince })
 }

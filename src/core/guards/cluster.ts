@@ -39,7 +39,7 @@ export const clusterGuards: readonly Guard[] = [
     check: withQuorateView((view, { host }) =>
       // A node that no peer sees already contributes no vote, so cutting its power cannot cost quorum.
       view.costsQuorum.includes(host.name) && view.words?.[host.name]?.seenBy.length !== 0
-        ? `${host.name} may still vote, and without it the rest would lose quorum.`
+        ? `${host.name} may still be voting, and the cluster would lose quorum without it.`
         : undefined,
     ),
   },
@@ -104,15 +104,16 @@ function findPeerView(situation: GuardContext): PeerViewSource {
   if (view.size === 1) return { from: 'alone', view }
   const word = view.words?.[host.name] ?? { at: view.at, quorate: view.quorate, seenBy: [] }
   const ageMs = word.at === undefined ? undefined : elapsedMs(word.at, now)
-  if (ageMs === undefined) return { from: 'unheard', sentence: `No other node of ${host.name}’s cluster answers.` }
+  if (ageMs === undefined)
+    return { from: 'unheard', sentence: `No other node in ${host.name}’s cluster is responding.` }
   if (!word.quorate && word.elsewhere === undefined) {
-    return { from: 'unheard', sentence: 'No quorate node reports what the peers see.' }
+    return { from: 'unheard', sentence: 'None of the other nodes that respond has quorum.' }
   }
   if (ageMs > VIEW_FRESH_MS)
     return { from: 'unheard', sentence: `The last view of the cluster is ${durationText(ageMs)} old.` }
   const rivals = word.elsewhere === undefined ? undefined : quorumElsewhere(situation, word.elsewhere)
   if (rivals === undefined) return { from: 'peers', view, quorate: word.quorate }
-  const sentence = `No quorate node reports what the peers see: those that answer may be cut off from ${rivals}, which could have quorum without them.`
+  const sentence = `None of the other nodes that respond has quorum: they may be cut off from ${rivals}, which could have quorum without them.`
   return { from: 'unheard', sentence }
 }
 

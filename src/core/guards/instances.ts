@@ -21,10 +21,10 @@ function formerLeader({ state, host, self, now }: GuardContext): string | undefi
     if (debt === undefined) continue
     // An outlet that reads as on may have been turned off and on again in the meantime.
     if (self?.id === debt.operation && self.kind === 'cycle') {
-      return `The former leader may already have cycled outlet ${key}: its OFF is not repeated.`
+      return `The former leader may already have cycled outlet ${key}, so it is not turned off again.`
     }
     if (reached(debt.until, now)) continue
-    return `The former leader may still turn outlet ${key} on; no OFF begins there for ${durationText(elapsedMs(now, debt.until))}.`
+    return `The former leader may still turn outlet ${key} on, so it cannot be turned off for another ${durationText(elapsedMs(now, debt.until))}.`
   }
   return undefined
 }
@@ -58,5 +58,5 @@ function tooFewWitnesses({ state, host, now }: GuardContext): string | undefined
   const lacking = `${count(witnesses, 'other instance')} must probe ${host.name}, and ${asked === 0 ? 'none' : `only ${asked}`} can`
   if (whenAlone === 'hold') return `${lacking}.`
   const leftMs = aloneForMs - elapsedMs(pair.aloneSince?.[host.name] ?? now, now)
-  return leftMs > 0 ? `${lacking}; the leader decides alone in ${durationText(leftMs)}.` : undefined
+  return leftMs > 0 ? `${lacking}; the leader will act without confirmation in ${durationText(leftMs)}.` : undefined
 }

@@ -166,7 +166,7 @@ function outletConflictMessage(
 
 function switchedOff({ state, host }: GuardContext): string | undefined {
   const order = requestsOn(state, host.name).find(({ goal, purpose }) => goal === 'off' && purpose !== 'recovery')
-  if (order !== undefined) return `${host.name} is to stay off at the request of ${order.by}: ${order.reason}.`
+  if (order !== undefined) return `${host.name} is being kept off at the request of ${order.by}: ${order.reason}.`
   for (const ref of host.levels[0] ?? []) {
     const outlet = state.outlets[outletKey(ref)]
     if (outlet?.offOnPurpose !== undefined)
@@ -208,7 +208,7 @@ function cycleLimit({ state, now, record, self }: GuardContext): string | undefi
   const { maxCyclesPerOutage, maxCyclesPerDay } = state.policy
   const cycles = record.outage?.cycles ?? 0
   if (cycles >= maxCyclesPerOutage)
-    return `${count(cycles, 'power cycle')} did not help, which is the limit for one outage.`
+    return `${count(cycles, 'power cycle')} did not help, and the limit for one outage has been reached.`
   const recent = cyclesInADay(state, record, now)
   if (recent >= maxCyclesPerDay)
     return `The host has had ${count(recent, 'power cycle')} within a day, which is the limit.`

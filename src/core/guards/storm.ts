@@ -110,5 +110,5 @@ function canaryDue({ state, now, host: { cluster }, unresponsive, isHeldAnyway }
 }
 
 export function describeStorm(names: readonly string[], limit: number, ms: number): string {
-  return `${describeUnresponsive({ names, limit })}. No host is power-cycled; if the reference targets stay healthy, one is tried in ${durationText(ms)}.`
+  return `${describeUnresponsive({ names, limit })}. No host is power-cycled; if the reference targets stay healthy, one will be cycled as a test in ${durationText(ms)}.`
 }

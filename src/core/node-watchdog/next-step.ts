@@ -17,7 +17,7 @@ export function rearmIfExpired(row: DisarmRow, observation: Pick<DisarmObservati
   const isLate = row.settledAt === undefined && !row.forGood
   const sentence = isLate
     ? `Do not start work on ${row.node}: the requested time ran out before HA had released every watchdog. It is being armed again.`
-    : 'The requested time is over. It is being armed again.'
+    : 'The requested time has passed, so the watchdog is being armed again.'
   return withGoalArmed(row, observation, sentence)
 }
 

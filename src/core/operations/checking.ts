@@ -184,7 +184,7 @@ export function cancelOperation(
   }
   draft.report(
     'cycle-abandoned',
-    `The planned ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled, nothing was switched: ${sentence}`,
+    `The planned ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled before anything was switched: ${sentence}`,
     {
       host: operation.target,
       intent: operation.id,
@@ -214,7 +214,7 @@ export function fallBack(draft: Draft, operation: PowerOperation, reason: string
   draft.put('intents', operation.id, undefined)
   draft.report(
     'cycle-fallback',
-    `The next power device of ${operation.target} takes over (${list(refs.map(outletKey))}): ${reason}`,
+    `The fallback power device of ${operation.target} is used instead (${list(refs.map(outletKey))}): ${reason}`,
     {
       host: operation.target,
       intent: operation.id,

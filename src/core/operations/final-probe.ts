@@ -90,7 +90,7 @@ export function applyProbeResults(
   const before = fresh.filter(({ sentAt }) => operation.allOffAt === undefined || !reached(operation.allOffAt, sentAt))
   const life = before.filter((each) => provesAlive(operation, host, each))
   if (isCancelledByReply(operation) && life.length > 0 && operation.aborted === undefined) {
-    const sentence = `${operation.target} came back to life before it was off (${describe(life)}).`
+    const sentence = `${operation.target} responded again before its power was cut (${describe(life)}).`
     return putOperation(draft, operation.id, { aborted: { code: 'host-alive', sentence } })
   }
   if (operation.barrier === 'all-off') recordFinalProbe(draft, operation, host, fresh)

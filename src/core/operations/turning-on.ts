@@ -102,7 +102,7 @@ function reportTrouble(draft: Draft, operation: PowerOperation, since: At): void
     const why = failing[0]?.lastError?.sentence ?? 'it stays off.'
     draft.report(
       'on-failed',
-      `${failing.length === 1 ? 'Outlet' : 'Outlets'} ${outlets} of ${operation.target} cannot be turned on: ${why} The watchdog keeps trying. Go there and turn it on by hand.`,
+      `${failing.length === 1 ? 'Outlet' : 'Outlets'} ${outlets} of ${operation.target} cannot be turned on: ${why} The watchdog keeps trying. Turn it on by hand.`,
       about,
     )
     putOperation(draft, operation.id, { onFailedTold: true })
@@ -112,7 +112,7 @@ function reportTrouble(draft: Draft, operation: PowerOperation, since: At): void
   putOperation(draft, operation.id, { barrier: 'stuck' })
   draft.report(
     'on-overdue',
-    `${operation.target} should have been turned on ${durationText(overdueMs)} ago. The watchdog keeps trying. Go there and turn it on by hand.`,
+    `${operation.target} should have been turned on ${durationText(overdueMs)} ago. The watchdog keeps trying. Turn it on by hand.`,
     about,
   )
 }
@@ -180,7 +180,7 @@ function reportFinish(draft: Draft, operation: PowerOperation, about: { host: st
   if (operation.kind !== 'on' && operation.legs.every(({ offCommittedAt }) => offCommittedAt === undefined)) {
     draft.report(
       'cycle-abandoned',
-      `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled, nothing was switched.`,
+      `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled before anything was switched.`,
       about,
     )
   } else if (operation.kind === 'cycle' && operation.aborted === undefined) {

@@ -152,7 +152,7 @@ function start(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
     grace === undefined || reached(grace, draft.now)
       ? ''
       : ' It was switched on a short while ago and may still be booting.'
-  const sentence = `${name} is not responding, but its power is already on and it has no wakeOnLan setting.${booting} Starting it takes a power cycle: proxmox-watchdog outlets cycle ${name}.`
+  const sentence = `${name} is not responding, but its power is already on and it has no wakeOnLan setting.${booting} To start it, power-cycle it: proxmox-watchdog outlets cycle ${name}.`
   refuse(draft, order, 'needs-cycle', sentence, name)
 }
 

@@ -20,7 +20,7 @@ export function problemsOf(state: State): string[] {
     .filter((name) => state.devicesNow[name]?.reachable === false)
   return [
     ...(storeOk ? [] : ['cannot write its state']),
-    ...(isolatedSince === undefined ? [] : ['reaches no reference target']),
+    ...(isolatedSince === undefined ? [] : ['cannot reach any reference target']),
     ...brokenChannels.map((probe) => `cannot use the probe ${probe}`),
     ...unreachable.slice(0, MAX_UNREACHABLE).map((name) => `cannot reach ${name}`),
   ]

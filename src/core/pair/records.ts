@@ -106,5 +106,7 @@ export function whyUnusable(entries: Entries): string | undefined {
   const isForeign =
     (head !== undefined && parseHead(head) === undefined) ||
     (entries.has(LEADER) && parseLeader(entries.get(LEADER)) === undefined)
-  return isForeign ? 'Another program keeps its keys below `pair.prefix` in etcd. Choose another prefix.' : undefined
+  return isForeign
+    ? 'Another program already stores keys under `pair.prefix` in etcd. Choose another prefix.'
+    : undefined
 }

@@ -120,7 +120,10 @@ function followOperation(draft: Draft, operation: PowerOperation): void {
     }
   } else if (barrier !== 'stuck' && mustBeOnBy !== undefined) {
     if (!reached(later(mustBeOnBy, draft.state.policy.deviceCheckMs), draft.now)) return
-    const lastError = { code: 'not-leader', sentence: 'No leader is known, and the outlet was not seen on.' }
+    const lastError = {
+      code: 'not-leader',
+      sentence: 'There is no known leader, and the outlet is not confirmed to be on.',
+    }
     const stuck = legs.map((leg): Leg => ({ ...leg, step: 'turning-on', lastError }))
     draft.put('intents', id, { ...operation, barrier: 'stuck', legs: stuck })
   }

@@ -189,7 +189,7 @@ export function checkIdentity(
     if (draft.state.devicesNow[device]?.identityOk !== false) {
       draft.report(
         'identity-mismatch',
-        `${device} says it is ${identity.deviceId} (${identity.model}), but ${pin.deviceId} (${pin.model}) was pinned. Nothing is switched on it. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
+        `${device} identifies itself as ${identity.deviceId} (${identity.model}), but ${pin.deviceId} (${pin.model}) was pinned. Nothing is switched on it. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
         { device },
       )
     }
@@ -332,7 +332,7 @@ function observeMapping(
   }
   if (legs.some((leg) => isBeingSwitched(draft.state, outletKey(leg)))) return
   const keys = legs.map(outletKey).join(', ')
-  suspectMapping(draft, host.name, `${host.name} answers although outlet ${keys} is off or draws nothing.`)
+  suspectMapping(draft, host.name, `${host.name} is responding although outlet ${keys} is off or draws no power.`)
 }
 
 /**

@@ -13,7 +13,7 @@ export type PowerReturn = { readonly at: At; readonly what: string }
  */
 export function powerReturns(state: State, host: HostPolicy): readonly PowerReturn[] {
   const { rebootedAt } = metaOf(state)
-  const returns = rebootedAt === undefined ? [] : [{ at: rebootedAt, what: 'the machine of the watchdog booted' }]
+  const returns = rebootedAt === undefined ? [] : [{ at: rebootedAt, what: 'the watchdog’s machine booted' }]
   for (const unit of upsHostOf(state.policy.ups, host.name)?.units ?? []) {
     const restoredAt = state.upsUnits[unit]?.restoredAt
     if (restoredAt !== undefined) returns.push({ at: restoredAt, what: `UPS ${unit} came back` })

@@ -230,7 +230,7 @@ function requestCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
     draft.putRound({ stormCanary: { host: host.name, at: draft.now } })
     draft.report(
       'storm-canary',
-      `The storm continues although the reference targets are healthy: ${host.name} will be power-cycled as a test.`,
+      `Too many hosts are still down although the reference targets are healthy: ${host.name} will be power-cycled as a test.`,
       {
         host: host.name,
       },

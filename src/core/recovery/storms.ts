@@ -31,7 +31,10 @@ export function watchStorms(
       draft.report('storm', describeStorm(names, limit, draft.state.policy.stormCanaryAfterMs))
     } else if (since !== undefined) {
       changed = true
-      draft.report('storm-over', `The storm is over after ${durationText(elapsedMs(since, draft.now))}.`)
+      draft.report(
+        'storm-over',
+        `Enough hosts are responding again after ${durationText(elapsedMs(since, draft.now))}, so recovery resumes.`,
+      )
     }
   }
   if (changed) draft.putRound({ storms, ...(Object.keys(storms).length === 0 ? { stormCanary: undefined } : {}) })

@@ -92,7 +92,7 @@ function quorumObjections(state: State, { site, node: { node } }: HostContext): 
   return waitIf(
     !nodes.some((other) => other.node !== node && other.answers),
     'single-endpoint',
-    `Only ${node} answers API calls, so the cluster could not be seen while it reboots. Add endpoints under proxmox.`,
+    `Only ${node} answers API calls, so the cluster could not be monitored while it reboots. Add endpoints under proxmox.`,
   )
 }
 
@@ -130,7 +130,11 @@ export function busyObjections({ host, facts }: InspectedHostContext): Hold[] {
 }
 
 export function serviceObjections({ host, facts: { servicesDown } }: InspectedHostContext): Hold[] {
-  return waitIf(servicesDown.length > 0, 'services', `Not running on ${host}: ${list(servicesDown)}.`)
+  return waitIf(
+    servicesDown.length > 0,
+    'services',
+    `These services are not running on ${host}: ${list(servicesDown)}.`,
+  )
 }
 
 export function problemObjections(problems: readonly HostProblem[], reboots: boolean): Hold[] {

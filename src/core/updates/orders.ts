@@ -55,7 +55,7 @@ export function newRun(
   const { only = policy.hosts, securityOnly = policy.securityOnly } = options
   const unknown = only.filter((host) => !policy.hosts.includes(host))
   if (unknown.length > 0 || only.length === 0) {
-    const wrong = only.length === 0 ? 'No host is given' : `Not a host to update: ${list(unknown)}`
+    const wrong = only.length === 0 ? 'No host was specified' : `Updates are not configured for ${list(unknown)}`
     return failure('unknown-host', `${wrong}. Choose from ${list(policy.hosts)}.`)
   }
   const rank = (host: string) => (hostsWatchdog(state, host) ? 2 : host === policy.canary?.host ? 0 : 1)

@@ -100,7 +100,7 @@ function whyUnmovable(
   if (refusal !== undefined) return refusal
   const local = localStorages(mobility, context)
   if (local.length === 0 || guest.replicatedTo.length > 0 || policy.localDisks === 'copy') return undefined
-  return `it has disks on local storage (${list(local)}), which only updates.localDisks: copy would move`
+  return `it has disks on local storage (${list(local)}), which are moved only if updates.localDisks is set to copy`
 }
 
 /** Returns why a guest cannot migrate to this node, as text that follows the node's name. */

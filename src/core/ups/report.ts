@@ -65,7 +65,7 @@ export function reportOf(outage: PowerOutage): string {
     const back =
       onAt === undefined || mainsBackAt === undefined
         ? ''
-        : ` and was back ${durationText(elapsedMs(mainsBackAt, onAt))} after mains`
+        : ` and was back ${durationText(elapsedMs(mainsBackAt, onAt))} after mains returned`
     return `${host} went down${after}${back}`
   })
   const missing = missingOf(outage)
@@ -75,6 +75,6 @@ export function reportOf(outage: PowerOutage): string {
     ...(onBattery.length === 0 ? [] : [`UPS ${list(onBattery)}.`]),
     ...(wh === undefined ? [] : [`Battery energy used: ${wh < 10 ? wh.toFixed(1) : Math.round(wh)} Wh.`]),
     went.length === 0 ? 'No node was shut down.' : `${went.join('; ')}.`,
-    missing.length === 0 ? 'Everything that ran before runs again.' : `Not back: ${list(missing)}.`,
+    missing.length === 0 ? 'Everything that was running before is running again.' : `Not restored: ${list(missing)}.`,
   ].join(' ')
 }

@@ -23,7 +23,7 @@ const REPLICATE_LIMIT_MS = 20_000
 const CATCH_UP_MS = 30 * 60_000
 
 const MAINS_UNCONFIRMED_MESSAGE =
-  'No UPS reports that mains is back, but no battery can have lasted this long. The machine that runs upsd may be off.'
+  'No UPS reports that mains is back, but the batteries cannot have lasted this long. The machine that runs upsd may be off.'
 
 /** Switches between the shutdown and restart phases as mains fails and returns. */
 export function followMains(edit: OutageEditor): void {
@@ -219,7 +219,7 @@ function reportStuck(edit: OutageEditor, missing: readonly HostProgress[]): void
 }
 
 function describeWait(edit: OutageEditor, { fed }: HostProgress): string {
-  if (mayStart(edit, fed)) return 'waits for the hosts before it'
+  if (mayStart(edit, fed)) return 'is waiting for other hosts to start first'
   return `waits until UPS ${list(fed.units)} is on mains and has ${edit.policy.returnChargePercent} % charge`
 }
 

@@ -169,7 +169,7 @@ function wokenBy(
   const nothing = (sentence: string): RestartMethod => ({ by: 'nothing', sentence, remedy: REMEDY })
   if (!startBy.includes('wake')) {
     return nothing(
-      `${host} is started only by its firmware, which takes a power cut: it stays off if mains returns before the battery is empty.`,
+      `${host} can only be started by its firmware, and only if it loses power, so it stays off if mains returns before the battery is empty.`,
     )
   }
   const site = sites.find(({ nodes }) => nodes.some((node) => node.host === host))

@@ -97,7 +97,7 @@ export class ForecastRun {
       each.run()
     }
     for (let turns = 0; this.#wakeAtMs !== undefined && this.#wakeAtMs <= this.nowMs; turns += 1) {
-      if (turns > MAX_TURNS) throw new Error('the plan wakes itself for ever')
+      if (turns > MAX_TURNS) throw new Error('the simulated plan is stuck in a loop of wake-ups')
       this.#wakeAtMs = undefined
       this.#deliver({ kind: 'wake' })
     }

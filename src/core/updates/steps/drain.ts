@@ -108,7 +108,7 @@ function haveArrived(edit: UpdateRunEditor, context: HostContext): boolean {
     const isHere = guest?.node === context.node.node
     if (isHere && guest.running !== false) continue
     if (guest !== undefined && guest.running !== true && move.way !== 'shut-down') {
-      const sentence = `${move.name} was to be migrated, and is not running on ${guest.node}. Start it.${lastFailureOf(guest)}`
+      const sentence = `${move.name} is not running on ${guest.node} after its migration. Start it.${lastFailureOf(guest)}`
       edit.setGuests(arrived)
       edit.waitBriefly('guest-not-running', sentence)
       return false

@@ -63,7 +63,7 @@ export function endRun(draft: Draft, run: UpdateRun): string {
   })
   const sentence = [
     `The update ${how} after ${durationText(elapsedMs(run.startedAt, draft.now))}: ${results.join('; ')}.`,
-    ...(left.length === 0 ? [] : [`Left for you to undo: ${list(left)}.`]),
+    ...(left.length === 0 ? [] : [`You need to undo these changes by hand: ${list(left)}.`]),
     ...installing.map(
       ({ host }) => `dpkg may still be running on ${host}, which is no longer protected from a power cycle.`,
     ),

@@ -64,7 +64,7 @@ function stopGuestsStartedByReboot(edit: UpdateRunEditor, { site, node }: HostCo
       if (guest.running !== true || guest.runsWatchdog) continue
       const failure = edit.tryTo(work)
       if (failure === undefined) return false
-      edit.noteTrouble('guest-not-back', `${guest.name} was stopped before the reboot, and runs now. ${failure}`)
+      edit.noteTrouble('guest-not-back', `${guest.name} was stopped before the reboot, but is now running. ${failure}`)
       edit.setHost({ leftRunning: true })
     } else if (guest?.node === node.node) {
       edit.note(`${guest.name} was stopped. The reboot started it because of onboot, so it was shut down again.`)

@@ -73,7 +73,7 @@ function whileRunning(edit: UpdateRunEditor, { since, attempt }: NonNullable<Hos
   const { host } = edit.host
   const { upgradeDeadlineMs } = edit.policy
   if (edit.isPast(since, upgradeDeadlineMs)) {
-    const sentence = `The upgrade of ${host} is still running after ${durationText(upgradeDeadlineMs)}, in unit ${upgradeUnitName(edit.run, attempt)}. It is left to run.`
+    const sentence = `The upgrade of ${host} is still running after ${durationText(upgradeDeadlineMs)}, in unit ${upgradeUnitName(edit.run, attempt)}. It will not be interrupted.`
     edit.stop('upgrade-overdue', `${sentence} ${doing}`.trim())
   } else edit.rest('upgrade-running', `${host} is installing packages. ${doing}`.trim())
 }

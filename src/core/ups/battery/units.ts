@@ -129,7 +129,7 @@ function report(draft: Draft, row: UnitRow, before: UnitRow | undefined, { statu
   } else {
     draft.report(
       'ups-fsd-latched',
-      `UPS ${unit} already had FSD set when the watchdog first read it, so it is not obeyed. Restart upsd to clear it.`,
+      `UPS ${unit} already had FSD set when the watchdog first read it, so the flag is ignored. Restart upsd to clear it.`,
     )
   }
 }
@@ -222,7 +222,7 @@ function watchReplies(draft: Draft, unit: UnitPolicy, now: UnitNow): Trouble[] {
     const why = reading.sentence ?? `Last result: ${reading.hearing}.`
     draft.report(
       'ups-silent',
-      `UPS ${unit.name} has given no usable status for ${durationText(unit.deadMs)}. ${why}${counts}`,
+      `UPS ${unit.name} has not reported a usable status for ${durationText(unit.deadMs)}. ${why}${counts}`,
     )
   }
   const rests = whyUpsNoLongerBlocks(draft.state, unit, draft.now)

@@ -223,7 +223,7 @@ function leaveGuestToNode(edit: OutageEditor, guest: GuestProgress): void {
   edit.setGuest(guestKey(guest), { ...guest, step: 'left' })
   const who = `${guest.name} (${guest.guest}) on ${guest.node}`
   if (guest.stopAskedAt === undefined) {
-    const sentence = `${who} will stop with its node: the guests before it used up the time for shutdowns.`
+    const sentence = `${who} will stop with its node: there was no time left to shut it down first.`
     return edit.report('power-guest-left', sentence)
   }
   const seen = trustedGuestState(edit, guest)

@@ -135,7 +135,7 @@ function recordReleaseFailed(edit: OutageEditor, name: string, why: string): 're
   const within = haSince === undefined ? '' : ` within ${durationText(elapsedMs(haSince, edit.now))}`
   edit.report(
     'power-ha-refused',
-    `HA in cluster ${name}${what} could not be disarmed${within}: ${asClause(why)}. Nodes shut down only if the rest keeps quorum, or all together.`,
+    `HA in cluster ${name}${what} could not be disarmed${within}: ${asClause(why)}. Nodes will shut down all at once, unless the remaining nodes keep quorum.`,
   )
   return 'refused'
 }
@@ -146,7 +146,7 @@ export function recordServicesIgnored(edit: OutageEditor, name: string): void {
   if (edit.site(name)?.ha.disarmed === true) return
   edit.report(
     'power-ha-letting-go',
-    `HA in cluster ${name} ignores its resources for now, but ${holdersOf(edit, name)} for up to ${durationText(LRM_IDLE_MS)} more. Until then nodes shut down only if the rest keeps quorum, or all together.`,
+    `HA in cluster ${name} ignores its resources for now, but ${holdersOf(edit, name)} for up to ${durationText(LRM_IDLE_MS)} more. Until then, nodes will shut down all at once, unless the remaining nodes keep quorum.`,
   )
 }
 

@@ -183,7 +183,7 @@ function pause(edit: OutageEditor, host: HostProgress): void {
   if (host.toldLate !== true) {
     edit.setHost(host.host, { toldLate: true })
     const took = host.startBegunAt === undefined ? '' : ` after ${durationText(elapsedMs(host.startBegunAt, edit.now))}`
-    const ways = host.fed.startBy.length === 0 ? 'no way to start it is configured' : 'every way to start it was tried'
+    const ways = host.fed.startBy.length === 0 ? 'no start method is configured' : 'all start methods have been tried'
     const why = host.ask.lastError === undefined ? '' : ` (${asClause(host.ask.lastError)})`
     edit.report('power-node-not-back', `${host.host} has not come back${took}: ${ways}${why}. Start it by hand.`, {
       host: host.host,

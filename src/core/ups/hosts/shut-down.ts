@@ -142,7 +142,7 @@ function isDeferred(
     const without = `without ${list(going.map((one) => one.host))} the rest would lose quorum and fence itself`
     const sentence =
       ha === 'refused'
-        ? `Stage ${stage.name} waits for the last one: HA in cluster ${host.cluster} stays armed, and ${without}.`
+        ? `Stage ${stage.name} is delayed until the last stage: HA in cluster ${host.cluster} stays armed, and ${without}.`
         : `Stage ${stage.name} waits up to ${durationText(lrmsLeftMs(edit, host.cluster))} for every LRM in cluster ${host.cluster} to release its watchdog, or until the last stage: ${without}.`
     edit.setStage(host.stage, { deferred: sentence })
     edit.report('power-stage-deferred', sentence)
@@ -304,7 +304,7 @@ function noteNotOff(edit: OutageEditor, host: HostProgress, from: At): void {
   const way = host.fed.shutdownBy.length === 0 ? ' No way to shut it down is configured.' : why
   edit.report(
     'power-node-not-off',
-    `${host.host} is not off ${durationText(elapsedMs(from, edit.now))} after the shutdown command. The plan continues without it; the command is repeated while the battery lasts.${way}`,
+    `${host.host} has still not powered off ${durationText(elapsedMs(from, edit.now))} after the shutdown command. The plan continues without it; the command is repeated while the battery lasts.${way}`,
     { host: host.host },
   )
 }

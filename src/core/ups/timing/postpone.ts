@@ -43,11 +43,12 @@ export function postponement(
     return afterMs === undefined ? [] : [{ index, stage, onBatteryMs, afterMs, inMs: afterMs - onBatteryMs }]
   })
   const [next] = timed.toSorted((one, other) => one.inMs - other.inMs)
-  if (next === undefined) return failure('nothing-to-postpone', 'No stage is waiting for its time on battery.')
+  if (next === undefined)
+    return failure('nothing-to-postpone', 'None of the remaining stages is triggered by time on battery.')
   const dueInMs = Math.max(0, next.inMs)
   const possibleMs = Math.floor(maxDelayMs(ahead) - dueInMs)
   if (possibleMs < MIN_DELAY_MS) {
-    return failure('no-time-left', `The battery does not allow stage ${next.stage.name} to begin any later.`)
+    return failure('no-time-left', `There is not enough battery left to postpone stage ${next.stage.name}.`)
   }
   const delayMs = Math.min(forMs, possibleMs)
   const beginsInMs = dueInMs + delayMs
@@ -70,7 +71,7 @@ export function reviewPostponement(edit: OutageEditor): void {
   const obstacle = begun === undefined ? (stageInProgress(outage) ?? batteryObstacle(ahead, false)) : hasBegun(begun)
   if (obstacle === undefined && maxDelayMs(ahead) > 0) return
   edit.set({ stages: outage.stages.map(({ postponedToMs: _ended, ...stage }) => stage) })
-  const why = obstacle?.sentence ?? 'The battery allows no further delay.'
+  const why = obstacle?.sentence ?? 'There is not enough battery left to wait any longer.'
   edit.report('power-postponement-ended', `The postponement of stage ${first.name} has ended. ${why}`)
 }
 
@@ -129,7 +130,7 @@ export function postponementSentence({ stage, beginsInMs, delayMs, furtherMs }: 
   const begins = `Stage ${stage} will begin in ${durationText(beginsInMs)}, ${durationText(delayMs)} later than planned.`
   const limit =
     delayMs < forMs
-      ? `The battery does not allow the full ${durationText(forMs)}.`
-      : `The battery would allow ${durationText(furtherMs)} more.`
+      ? `There is not enough battery left to postpone it by the full ${durationText(forMs)}.`
+      : `There is enough battery left to postpone it by another ${durationText(furtherMs)}.`
   return `${begins} ${limit} The stage begins earlier if the battery drains faster or the UPS stops responding.`
 }
