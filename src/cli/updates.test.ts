@@ -51,7 +51,9 @@ test('updates run starts nothing without confirmation, or for an empty or unknow
   const { daemon, updates } = await open(new UpdatingDaemon())
   expect(await updates('run')).toEqual(says('usage', /pve1, pve2 and pve3 will be updated.*--yes/s))
   expect(await updates('run', '--yes', '--only', '')).toEqual(says('usage', /^--only needs/))
-  expect(await updates('run', '--yes', '--only', 'pve1,pve9')).toEqual(says('no', /Not a host to update: pve9/))
+  expect(await updates('run', '--yes', '--only', 'pve1,pve9')).toEqual(
+    says('no', /Updates are not configured for pve9/),
+  )
   expect(daemon.state().updateRuns).toEqual({})
 })
 
@@ -86,7 +88,7 @@ test('status, metrics and history show host, step and time, and never count an i
   expect(metrics.match(/(?<=update_last_success_timestamp_seconds){.*}/g)).toEqual(['{host="pve1"}'])
   expect(metrics).toContain('_patching_guests{state="updated"} 1')
   expect(await updates('abort', '--force')).toEqual(says('usage', /without cleaning up/))
-  expect(await updates('abort', '--force', '--yes')).toEqual(says('ok', /Left for you to undo/))
+  expect(await updates('abort', '--force', '--yes')).toEqual(says('ok', /You need to undo these changes by hand/))
   expect(await updates()).toEqual(says('ok', /aborted: 1 of 3.*pve2 +incomplete.*pve3 +not updated/s))
   expect(await updates('history')).toEqual(says('ok', /cli:anna +aborted/))
 })

@@ -67,15 +67,17 @@ test('ups postpone reports the actual delay, and ups status and ups plan show th
   expect(await command('ups', 'postpone', '20m')).toMatchObject({
     code: 0,
     out: expect.stringMatching(
-      /^Stage secondaries will begin in 23 min.*, 20 min later than planned. The battery would allow/,
+      /^Stage secondaries will begin in 23 min.*, 20 min later than planned. There is enough battery left/,
     ),
   })
   expect((await command('ups', 'status')).out).toMatch(/secondaries: postponed to [\d:]+, in 23 min(?! \d\d)/)
   expect((await command('ups', 'plan')).out).toMatch(/^ +23:\d\d {2}Stage secondaries begins/m)
-  expect((await command('ups', 'postpone', '5h')).out).toContain('The battery does not allow the full 5 h.')
+  expect((await command('ups', 'postpone', '5h')).out).toContain(
+    'There is not enough battery left to postpone it by the full 5 h.',
+  )
   expect(await command('ups', 'postpone', '1m')).toMatchObject({
     code: 1,
-    err: 'Refused: The battery does not allow stage secondaries to begin any later.\n',
+    err: 'Refused: There is not enough battery left to postpone stage secondaries.\n',
   })
   expect(await command('ups', 'postpone', 'soon')).toMatchObject({ code: 64 })
 })
@@ -95,7 +97,7 @@ test('ups history shows the report of a past power failure', async () => {
   shown(900, true)
   const { out } = await command('ups', 'history')
   expect(out).toContain('The power failure is over after')
-  expect(out).toContain('Everything that ran before runs again.')
+  expect(out).toContain('Everything that was running before is running again.')
 })
 
 test('ups notify makes the watchdog poll the UPS', async () => {

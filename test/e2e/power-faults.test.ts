@@ -66,7 +66,7 @@ describe.concurrent('a strip that cannot be used', () => {
     const daemon = await site.startWatching()
     await site.lab.act({ kind: 'swap-identity', strip: 'strip', deviceId: OTHER })
     const { sentence } = await daemon.reports('identity-mismatch')
-    expect(sentence).toMatch(new RegExp(`says it is ${OTHER}.*Nothing is switched on it`))
+    expect(sentence).toMatch(new RegExp(`identifies itself as ${OTHER}.*Nothing is switched on it`))
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'identity-mismatch')
     expect(site.lab.state().switchings).toEqual([])
@@ -183,7 +183,7 @@ describe.concurrent('a strip that vanishes between OFF and ON', () => {
     expect(failed).toMatchObject({
       severity: 'critical',
       host: 'pve2',
-      sentence: expect.stringMatching(/keeps trying.*Go there/),
+      sentence: expect.stringMatching(/keeps trying.*Turn it on by hand/),
     })
     expect(await daemon.reports('on-overdue')).toMatchObject({ severity: 'critical', host: 'pve2' })
     expect(site.outlet(1)?.on).toBe(false)

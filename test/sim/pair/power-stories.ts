@@ -196,7 +196,7 @@ export const POWER_STORIES = {
     await site.until('the alert', 60_000, () => site.a.fired('WatchdogPairDegraded').length > 0)
     assert.equal(
       site.a.fired('WatchdogPairDegraded')[0]?.annotations.description,
-      'b is not responding. c reaches no reference target.',
+      'b is not responding. c cannot reach any reference target.',
     )
   },
   async 'with whenAlone: hold the leader waits for a witness'(site) {

@@ -55,7 +55,7 @@ about('a postponed stage', () => {
   story('is delayed no longer than the battery allows, and that is reported', () => {
     const site = onBattery()
     const { sentence } = site.postpone(5 * HOUR)
-    expect(sentence).toContain('The battery does not allow the full 5 h.')
+    expect(sentence).toContain('There is not enough battery left to postpone it by the full 5 h.')
     expect(site.postpone(MINUTE)).toMatchObject({ ok: false, code: 'no-time-left' })
     site.run(2 * HOUR)
     const promisedMinutes = Number(/begin in (\d+) min/.exec(sentence)?.[1])
@@ -75,13 +75,13 @@ about('a postponed stage', () => {
     const site = postponed(stages({ afterMs: 300_000 }, { chargeBelowPercent: 50 }))
     rack(site).chargeS *= 0.7
     site.run(30 * MINUTE)
-    expect(endings(site)).toEqual([expect.stringContaining('The battery allows no further delay.')])
+    expect(endings(site)).toEqual([expect.stringContaining('There is not enough battery left to wait any longer.')])
     expect(site.when('power-node-off', 'pve3')).toBeLessThan(site.when('power-node-shutting-down', 'pve1'))
     comesBack(site)
   })
 
   for (const [when, befall, why] of [
-    ['the runtime drops', (site) => Object.assign(rack(site), { chargeS: 700 }), 'no further delay'],
+    ['the runtime drops', (site) => Object.assign(rack(site), { chargeS: 700 }), 'to wait any longer'],
     ['the battery is low', (site) => Object.assign(rack(site), { chargeS: 110 }), 'is low'],
     ['the UPS orders a forced shutdown', (site) => Object.assign(rack(site), { fsd: true }), 'forced shutdown'],
     ['the UPS stops responding', (site) => Object.assign(rack(site), { heard: false }), 'not responding'],

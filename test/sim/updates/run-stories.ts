@@ -84,7 +84,9 @@ export const runStories: Stories = {
     night.sim.act({ kind: 'hang', host: 'pve1' })
     night.stops('upgrade-unreachable').order('abort', { force: true })
     expect(night.results).toBe('pve1 incomplete, pve2 not-updated, pve3 not-updated')
-    expect(night.run.ended?.sentence).toMatch(/Left for you to undo: pve1 is in HA maintenance .*web, app.*dpkg may/)
+    expect(night.run.ended?.sentence).toMatch(
+      /You need to undo these changes by hand: pve1 is in HA maintenance .*web, app.*dpkg may/,
+    )
     expect(night.sim.state.claims).toEqual({})
   },
 
