@@ -9,8 +9,8 @@ const root = fileURLToPath(new URL('..', import.meta.url))
 const target = resolve(process.argv[2] ?? join(root, 'dist'))
 
 /**
- * The data files that the program reads at run time. All chunks are directly in `dist/`, so that `import.meta` finds
- * the files.
+ * The data directories that the program reads at run time. All chunks are written directly to `dist/`, so paths
+ * relative to `import.meta` resolve to them.
  */
 const DATA = {
   'src/store/migrations': 'migrations',

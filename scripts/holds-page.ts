@@ -1,7 +1,7 @@
 import { HOLD_REASONS, HOLDS } from '../src/core/actions/holds.ts'
 import type { HoldRule } from '../src/core/actions/holds-rules.ts'
 
-/** Returns docs/holds.md, which shows the table of holds. */
+/** Generates docs/holds.md, which lists the conditions that block each action. */
 export function holdsPage(): Readonly<Record<string, string>> {
   const notes: string[] = []
   const cell = (rules: readonly HoldRule[]) =>

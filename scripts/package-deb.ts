@@ -115,7 +115,7 @@ function buildPackage(
     })
     writeFiles(stage, files)
     writeControlFiles(stage, files, { VERSION: version, ARCHITECTURE: architecture, MAINTAINER: maintainer })
-    // The modes of directories would otherwise depend on the umask.
+    // Set directory permissions explicitly, because they would otherwise depend on the umask.
     for (const entry of readdirSync(stage, { recursive: true, withFileTypes: true })) {
       if (entry.isDirectory()) chmodSync(join(entry.parentPath, entry.name), 0o755)
     }

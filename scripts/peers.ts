@@ -30,7 +30,8 @@ export async function installPeers(report: (line: string) => void): Promise<void
         ? { reason: 'only root can run a separate Debian system' }
         : await unpack(recipe, CACHE, apt, signal, report)
     for (const name of [recipe.name, ...(recipe.also ?? [])]) {
-      // The companion programs are always in the same directory, even if the system installed them.
+      // A recipe's additional programs are always in the same directory as its main program, even if they are installed
+      // system-wide.
       paths[name] = 'path' in found ? join(dirname(found.path), name) : null
       if ('reason' in found) reasons[name] = found.reason
     }

@@ -30,8 +30,9 @@ async function prepare() {
 }
 
 /**
- * Replaces a bad link with a directory. `npm install -g` of a git URL also passes `-g` when it installs the clone's
- * dependencies, which links the temporary clone into the package's place (github.com/npm/cli/issues/6984).
+ * Replaces the symlink that an npm bug creates with a directory. `npm install -g` of a git URL also passes `-g` when it
+ * installs the clone's dependencies, which links the temporary clone into the global package directory
+ * (github.com/npm/cli/issues/6984).
  */
 function unlinkFromGlobal() {
   const place = join(env.npm_config_global_prefix ?? env.npm_config_prefix ?? '', 'lib/node_modules/proxmox-watchdog')
@@ -42,7 +43,10 @@ function unlinkFromGlobal() {
   return true
 }
 
-/** Copies Node into the package, because everything that npm installed under the link is lost. */
+/**
+ * Copies Node into the package, because the dependencies that npm installed through the symlink are deleted with the
+ * temporary clone.
+ */
 function packNode() {
   const modules = join(root, 'node_modules')
   const brought = readdirSync(modules).find((name) => name.startsWith('node-linux-'))

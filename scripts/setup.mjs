@@ -28,8 +28,8 @@ const isInstalled = existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted 
 if (!isInstalled) process.exitCode = await install()
 
 /**
- * Returns the missing packages that hold programs for this platform, such as Node. They are optional to npm, which
- * reports success even if their download failed or was interrupted.
+ * Returns the platform-specific packages that are missing, such as Node. npm treats them as optional, so it reports
+ * success even if their download failed or was interrupted.
  */
 function missingPrograms() {
   const ownLibc = process.report.getReport().header.glibcVersionRuntime === undefined ? 'musl' : 'glibc'
@@ -54,7 +54,7 @@ async function install() {
     process.on(signal, () => {
       if (interruptedBy === undefined) console.error('\nInterrupted; waiting for npm to clean up.')
       interruptedBy = signal
-      // A terminal already sends Ctrl-C to npm.
+      // A terminal already sends SIGINT to npm on Ctrl-C, so it is not forwarded a second time.
       if (signal !== 'SIGINT' || !process.stdin.isTTY) npm.kill(signal)
     })
   }

@@ -10,14 +10,17 @@ import { DEEP, needsPeers, SUITE_VARIABLE, SUITES, testFiles } from './test/suit
 import { closingLines, SUMMARY_FILE, type Summary, type TestNote } from './test/summary.ts'
 
 /**
- * Runs one suite of tests, and ends with a line of counts. The first argument names the suite; the others go to vitest.
- * If they name paths, only those files run, whichever suite they belong to.
+ * This script runs one test suite and prints a summary. The first argument names the suite, and the rest are passed to
+ * vitest. If they include paths, only those files run, regardless of their suite.
  */
 const root = fileURLToPath(new URL('..', import.meta.url))
 const signals = ['SIGINT', 'SIGTERM'] as const
 let stoppedBy: (typeof signals)[number] | undefined
 
-/** These run side by side before the quick suite, and count as one test each. More threads would double tsc's CPU time. */
+/**
+ * These checks run in parallel before the quick suite, and count as one test each. tsc is single-threaded because more
+ * threads would double its CPU time.
+ */
 const CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = {
   'type check': ['tsc', '--singleThreaded'],
   'type check of the page': ['tsc', '--singleThreaded', '-p', 'src/web'],
@@ -83,7 +86,7 @@ const suite = SUITES.find((one) => one === name)
 if (suite === undefined) throw new Error(`The first argument must be one of ${SUITES.join(', ')}.`)
 const { filter: paths } = parseCLI(['vitest', 'run', ...args], { allowUnknownOptions: true })
 const isWhole = paths.length === 0
-// Like vitest, this takes a path to select every file whose name contains it.
+// As in vitest, a path argument selects every file whose path contains it.
 const isNamed = (file: string) => paths.some((path) => join(root, file).includes(path.replace(/^\.\/|:\d+$/g, '')))
 const files = isWhole ? testFiles(suite) : testFiles().filter(isNamed)
 const isQuick = isWhole && suite === 'quick'
@@ -93,7 +96,8 @@ if (checks.length > 0) console.log('Checking types and lint.')
 const checked = checks.map(async ([name, [program, ...words]]) => ({ name, ...(await tool(program, words)) }))
 if (!isQuick && files.some(needsPeers)) await installPeers((line) => console.error(line))
 const failedChecks: TestNote[] = (await Promise.all(checked)).filter(({ exitCode }) => exitCode !== 0)
-// Without a build the tests run the source. That is quicker for a few files, and source that fails its checks may not build.
+// The program is built only for a whole suite that passed its checks. Running from source is faster for a few files,
+// and code that fails the checks may not build.
 const BUILT_PROGRAM = isWhole && failedChecks.length === 0 && !stoppedBy ? buildProgram() : ''
 const deeper = suite === 'deep' ? Object.assign({}, ...Object.values(DEEP), process.env) : {}
 const tests = await vitest(args, { ...deeper, BUILT_PROGRAM, [SUITE_VARIABLE]: isWhole ? suite : '' })

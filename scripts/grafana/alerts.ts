@@ -14,7 +14,7 @@ const STAT_SIZE: Size = { width: 6, height: 4 }
 const HALF: Size = { width: 12, height: 8 }
 const THIRD: Size = { width: 8, height: 7 }
 
-/** The pattern also matches relays, which may be scraped as a separate job. */
+/** The job pattern also matches relay instances of the watchdog, which may be scraped as a separate job. */
 const OWN_JOB = '{job=~"proxmox-watchdog.*"}'
 const byChannel = (metric: string) => ({ expr: `max by (channel) (${metric})`, legend: '{{channel}}' })
 const firing = (severity: string) => `sum(max by (severity) (proxmox_watchdog_alerts_firing{severity=~"${severity}"}))`

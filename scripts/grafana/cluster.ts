@@ -5,8 +5,9 @@ const CLUSTER_SELECTOR = '{cluster="$cluster"}'
 const NODE_SELECTOR = '{cluster="$cluster",node=~"$node"}'
 
 /**
- * Selects a `/pve` metric for the chosen nodes or their guests. It prefers the target named after the cluster, because
- * two clusters may have nodes with the same name. If each node is its own target, any target is used.
+ * Returns a selector for a `/pve` metric of the chosen nodes or their guests. It prefers the scrape target named after
+ * the cluster, because two clusters may have nodes with the same name. If each node is scraped separately, any target
+ * is used.
  */
 const pve = (metric: string, which: string) =>
   `(pve_${metric}{instance="$cluster",${which}} or on (id) pve_${metric}{${which}})`

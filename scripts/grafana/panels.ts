@@ -25,7 +25,7 @@ export type FieldOptions = {
 }
 
 export type PanelSpec = FieldOptions & {
-  /** The description that the panel's ⓘ icon shows. */
+  /** The description shown in the tooltip of the panel's info icon. */
   readonly about: string
   readonly queries: readonly Query[]
   /** Related alerts. The panel links to their sections in the runbook. */

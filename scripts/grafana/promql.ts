@@ -18,8 +18,8 @@ export function stateOf<Name extends string>(
 }
 
 /**
- * Returns an expression for a counter's increase in the time range. `increase` misses the first increment of a series
- * that is created by it, such as one with an error label, so a new series counts with its full value.
+ * Returns an expression for a counter's increase in the time range. PromQL's `increase` misses the increment that
+ * creates a series, such as one with a new error label, so the full value of a new series is counted.
  */
 export const increaseInRange = (counter: string) =>
   `((${counter} unless ${counter} offset $__range) or round(increase(${counter}[$__range])))`

@@ -15,7 +15,7 @@ export type PackageFile =
 
 export type PackageFacts = {
   readonly root: string
-  /** The folder with the built program. */
+  /** The directory that contains the built program. */
   readonly built: string
   readonly cpu: 'x64' | 'arm64'
   readonly version: string
@@ -100,7 +100,8 @@ ${'='.repeat(80)}
 const pack = (text: string | Buffer) => gzipSync(text, { level: 9 })
 
 /**
- * Adapts the systemd unit of a clone to the paths of the package. The unit refuses to start without a configuration.
+ * Rewrites the systemd unit for a git checkout to use the package's paths. The resulting unit does not start without a
+ * configuration file.
  */
 function unit(ofClone: Buffer): string {
   return ofClone

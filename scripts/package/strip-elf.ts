@@ -8,7 +8,7 @@ type Section = { readonly header: Buffer; readonly offset: number; readonly end:
 
 /**
  * Removes symbols and debugging data from a 64-bit little-endian ELF program. Unlike strip(1), it works for any
- * architecture. The loaded sections do not move, because all other sections follow them.
+ * architecture. Loaded sections keep their offsets, because they precede all the removed ones.
  */
 export function stripElf(elf: Buffer): Buffer {
   if (elf.readUInt32BE(0) !== 0x7f454c46 || elf[4] !== 2 || elf[5] !== 1)

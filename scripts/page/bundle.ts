@@ -1,4 +1,5 @@
-// This file bundles the page from src/web. Run as a program, it prints the files for a watchdog that runs from a clone.
+// This file bundles the web UI from src/web. When run as a script, it prints the bundled files as JSON, for a watchdog
+// that runs from a git checkout.
 import { hash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -8,8 +9,8 @@ import { build, type OutputChunk } from 'rolldown'
 
 const WEB = join(import.meta.dirname, '../../src/web')
 /**
- * This level is ten times as fast as the best and produces a tenth more bytes. In a clone, the user waits for the
- * bundling.
+ * This Brotli level is ten times as fast as the maximum, and its output is 10% larger. Speed matters in a git checkout,
+ * where the user waits for the bundler.
  */
 const QUICK_BROTLI = 9
 
@@ -17,7 +18,7 @@ export type BundledPage = {
   /** The files by path. Each text file also has `PATH.gz` and `PATH.br` versions. */
   readonly files: ReadonlyMap<string, Buffer>
   readonly chunks: readonly OutputChunk[]
-  /** The scripts that every visit loads; the others come on demand. */
+  /** The scripts that are loaded on every visit. All other scripts are loaded on demand. */
   readonly firstScripts: readonly string[]
 }
 

@@ -48,7 +48,7 @@ export class Apt {
   }
 
   /**
-   * Returns those of `packages` and their dependencies that are not installed, according to the system or the dpkg
+   * Returns the packages and dependencies that are not installed yet, according to the system or the given dpkg
    * `status` file.
    */
   async missing(

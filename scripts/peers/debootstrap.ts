@@ -13,9 +13,9 @@ path-exclude /usr/share/man/*
 const UNSHARE_FLAGS = ['--mount', '--pid', '--fork', '--kill-child', '--net', '--uts', '--ipc']
 
 /**
- * Installs Debian with its dpkg database into `root`, from the packages in `work`, which include debootstrap. They are
- * passed as a `--make-tarball` archive, because searching Debian's lists and repeating apt's checks would take
- * debootstrap longer than the installation.
+ * Installs Debian with its dpkg database into `root`, using the packages in `work`, which include debootstrap itself.
+ * The packages are passed as a `--make-tarball` archive, because debootstrap would otherwise spend longer resolving and
+ * verifying them than installing them.
  */
 export async function debootstrap(
   work: string,

@@ -37,8 +37,8 @@ export type Recipe = {
 const DEBIAN = ['apt', '?essential', 'systemd', 'systemd-sysv', 'sudo', 'procps', 'libstdc++6', 'fping', 'iputils-ping']
 
 export const RECIPES: readonly Recipe[] = [
-  // These checks really ping loopback, because the unpacked programs lack the capability that lets ordinary users open
-  // a raw socket.
+  // These checks send a real ping to loopback, because an unpacked program lacks the capability that lets ordinary
+  // users open a raw socket.
   { name: 'fping', packages: [['fping']], check: { args: ['-c1', '127.0.0.1'], says: /1\/1\/0%/ } },
   { name: 'ping', packages: [['iputils-ping']], check: { args: ['-c1', '127.0.0.1'], says: /1 received/ } },
   { name: 'ip', packages: [['iproute2']], check: { args: ['-V'], says: /iproute2/ } },
@@ -98,7 +98,7 @@ export const RECIPES: readonly Recipe[] = [
     alwaysUnpacked: true,
     check: { args: ['--version'], says: /^etcd Version: 3/ },
   },
-  // Tests install the program on this Debian with systemd, as a user would.
+  // Tests install the watchdog in this Debian root file system, which runs systemd, just as a user would.
   {
     name: 'systemctl',
     packages: [
@@ -110,7 +110,7 @@ export const RECIPES: readonly Recipe[] = [
     ownRoot: true,
     check: { args: ['--version'], says: /^systemd \d/ },
   },
-  // This root adds the software of a Proxmox host or guest. Tests log in to it, update it and reboot it.
+  // This root file system adds the software of a Proxmox host or guest. Tests log in to it, update it and reboot it.
   {
     name: 'apt-get',
     packages: [['openssh-server', 'dbus', 'python3', 'python3-apt', 'curl', 'iproute2', 'ifupdown2']],
@@ -159,8 +159,8 @@ export const RECIPES: readonly Recipe[] = [
     alwaysUnpacked: true,
     check: { args: ['--help'], says: /BusyBox v/ },
   },
-  // These packages determine whether a host boots. Tests overlay them on the root of `apt-get`, which has their other
-  // libraries.
+  // These are the packages involved in booting a host. Tests overlay them on the root file system of the `apt-get`
+  // recipe, which provides their other libraries.
   {
     name: 'grub-editenv',
     packages: [['libdevmapper1.02.1']],

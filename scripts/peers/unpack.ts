@@ -33,9 +33,9 @@ const FONTS_CONF = `<fontconfig>
 `
 
 /**
- * Unpacks one peer into `cache/NAME/`, with a wrapper `cache/NAME/run/PROGRAM` that points each program at its own
- * libraries. Nothing outside `cache` is changed. The work is skipped if a stamp shows that the recipe and the system
- * are unchanged.
+ * Unpacks one third-party program into `cache/NAME/`, and writes a wrapper `cache/NAME/run/PROGRAM` that sets its
+ * library path. Nothing outside `cache` is changed. The work is skipped if the stamp file shows that the recipe and the
+ * system are unchanged.
  */
 export async function unpack(
   recipe: Recipe,

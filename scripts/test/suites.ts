@@ -8,10 +8,13 @@ const root = fileURLToPath(new URL('../..', import.meta.url))
 export const SUITES = ['quick', 'system', 'deep'] as const
 export type Suite = (typeof SUITES)[number]
 
-/** The variable that tells vitest.config.ts which suite runs. Without it, every test file can be selected. */
+/**
+ * The environment variable that tells vitest.config.ts which suite to run. If it is unset, any test file can be
+ * selected.
+ */
 export const SUITE_VARIABLE = 'TEST_SUITE'
 
-/** `npm test` runs these files, except the slow ones below and those that need a test peer. */
+/** `npm test` runs these files, except the slow ones below and those that need a third-party program. */
 const QUICK = [
   'src/**',
   'test/*',
@@ -20,9 +23,11 @@ const QUICK = [
   'test/e2e/hung-host.test.ts',
 ]
 
-/** These start the program many times, or take more than five seconds of CPU time for large or generated inputs. */
+/**
+ * These tests start the program many times, or spend more than five seconds of CPU time on large or generated inputs.
+ */
 const SLOW = [
-  // The tests of limits work through oversized inputs with a small heap.
+  // The resource limit tests are slow because they process oversized inputs with a small heap.
   ...CAPPED,
   'src/cli/*',
   'src/app/configuration/read-in-child.test.ts',
@@ -37,10 +42,13 @@ const SLOW = [
   'test/power-devices/kasa/protocols.test.ts',
 ]
 
-/** This file is in both suites: `system` runs it for the drivers that need a test peer, and `quick` for the others. */
+/**
+ * This file is in both suites: `system` runs it for the drivers that need a third-party program, and `quick` for the
+ * others.
+ */
 export const CONTRACTS = 'test/power-devices/contract.test.ts'
 
-/** The files of `npm run test:deep`, each with the variables that turn on its longest tests. */
+/** The test files that `npm run test:deep` runs, each with the environment variables that enable its longest tests. */
 export const DEEP: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'test/e2e/pair/chaos.test.ts': { PAIR_FAULTS: '1000' },
   'test/e2e/rolling-update.test.ts': { HUNG_REBOOT: '1' },
@@ -53,7 +61,10 @@ export const DEEP: Readonly<Record<string, Readonly<Record<string, string>>>> = 
 
 export const matches = (file: string, patterns: readonly string[]) => patterns.some((one) => matchesGlob(file, one))
 
-/** Returns the test files of a suite, or all of them, relative to the root. `system` has whatever `quick` does not. */
+/**
+ * Returns the test files of a suite, or all of them, relative to the repository root. The `system` suite contains every
+ * file that `quick` does not.
+ */
 export function testFiles(suite?: string): string[] {
   if (suite === 'deep') return Object.keys(DEEP)
   const all = globSync('{src,test}/**/*.test.ts', { cwd: root }).sort()
@@ -62,7 +73,9 @@ export function testFiles(suite?: string): string[] {
   return all.filter((file) => file === CONTRACTS || isQuick(file) === (suite === 'quick'))
 }
 
-/** Reports whether a test file looks for a test peer, either itself or through the test code that it imports. */
+/**
+ * Reports whether a test file needs a third-party program, either directly or through the test helpers that it imports.
+ */
 export function needsPeers(file: string): boolean {
   const reached = new Set([file])
   for (const one of reached) {

@@ -12,12 +12,12 @@ export class LabClock {
     this.#realStartMs = realMs()
   }
 
-  /** Returns the lab time in whole milliseconds. */
+  /** Returns the simulated time in whole milliseconds. */
   nowMs(): number {
     return this.#startMs + Math.floor((this.#realMs() - this.#realStartMs) * this.scale)
   }
 
-  /** Returns the real milliseconds until the lab time `atMs`, or 0 if it has passed. */
+  /** Returns the real time in milliseconds until the simulated time `atMs`, or 0 if it has passed. */
   realUntilMs(atMs: number): number {
     return Math.max(0, (atMs - this.nowMs()) / this.scale)
   }

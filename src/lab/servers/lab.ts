@@ -17,7 +17,7 @@ import { describeLab, type LabServers, type LabState } from './state.ts'
 import type { SwitchServer } from './switches/switch-server.ts'
 import type { UpsdServer } from './upsd/upsd-server.ts'
 
-/** Waits are capped because `setTimeout` overflows at 31 bits. */
+/** Timer delays are capped because `setTimeout` overflows at 31 bits. */
 const MAX_WAIT_MS = 60_000
 
 type AllLabServers = LabServers & {
@@ -27,7 +27,7 @@ type AllLabServers = LabServers & {
   readonly upsd?: UpsdServer
 }
 
-/** Exposes the simulated world on real sockets. Lab time runs until `stop` is called. */
+/** Exposes the simulated world on real sockets. Simulated time advances until `stop` is called. */
 export class Lab {
   readonly world: World
   readonly #clock: LabClock
@@ -45,7 +45,7 @@ export class Lab {
     this.#servers = servers
   }
 
-  /** The lab's time in milliseconds. */
+  /** Returns the simulated time in milliseconds. */
   nowMs(): number {
     return this.#clock.nowMs()
   }
@@ -57,7 +57,7 @@ export class Lab {
     if (happened > 0) this.changed()
   }
 
-  /** Must be called after the world changes. It updates the sockets and sets a timer for the next event. */
+  /** Updates the sockets and sets a timer for the next event. Call this after every change to the simulated world. */
   changed(): void {
     if (this.#stopped) return
     const work = Promise.all([...this.#syncSockets()]).then(() => {})
@@ -69,7 +69,7 @@ export class Lab {
     for (const watcher of this.#watchers) watcher()
   }
 
-  /** Applies an action and resolves when the sockets reflect it. Throws `LabFault` if they cannot be updated. */
+  /** Applies an action and resolves when the sockets reflect it. Throws `LabError` if they cannot be updated. */
   async act(action: Action): Promise<ActResult> {
     this.catchUp()
     const result = act(this.world, action)
@@ -97,7 +97,7 @@ export class Lab {
     return server
   }
 
-  /** Returns a strip's emulator, or undefined if the strip is a Kasa device. */
+  /** Returns the emulator of a non-Kasa power strip, or undefined if there is none with this name. */
   switchServer(name: string): SwitchServer | undefined {
     return this.#servers.switches.get(name)
   }
@@ -128,7 +128,7 @@ export class Lab {
     })
   }
 
-  /** Calls `watcher` after each change of the world, for as long as the lab runs. */
+  /** Calls `watcher` after each change to the simulated world, for as long as the lab runs. */
   onChange(watcher: () => void): void {
     this.#watchers.add(watcher)
   }
@@ -180,7 +180,7 @@ export class Lab {
   #recordSyncError(error: unknown): void {
     if (!(error instanceof LabError)) throw error
     process.emitWarning(error.message)
-    // A few errors are enough to show that the sockets cannot be updated.
+    // Only the first few errors are kept, because they are enough to show that the sockets cannot be updated.
     if (this.#faults.length < 10) this.#faults.push(error)
   }
 }

@@ -34,7 +34,7 @@ export class Listener {
   }
 
   /**
-   * Starts listening. Port 0 picks a free port, which is kept across mode changes. Throws `LabFault` if it cannot
+   * Starts listening. Port 0 picks a free port, which is kept across mode changes. Throws `LabError` if it cannot
    * listen.
    */
   static async open(address: string, port: number, serve: (socket: Socket) => void): Promise<Listener> {

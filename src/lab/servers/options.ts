@@ -24,7 +24,7 @@ export const DEFAULT_LAB_PORTS: LabPorts = {
   klap: 8080,
   legacy: 9999,
   klapDiscovery: 20_002,
-  // A real upsd on this machine may already be listening on port 3493 of every address.
+  // The standard port 3493 is avoided because a real upsd on this machine may already be listening on it.
   upsd: 34_930,
 }
 
@@ -32,7 +32,7 @@ export const LAB_CREDENTIALS: Credentials = { username: 'lab@example.com', passw
 
 export type LabOptions = {
   readonly spec: WorldSpec
-  /** Lab milliseconds per real millisecond. The default is 1. */
+  /** How many times faster than real time the simulation runs. The default is 1. */
   readonly timeScale?: number
   /** The loopback /24 that the lab uses, by default `127.77.0`. Concurrent labs need different subnets. */
   readonly network?: string
@@ -49,7 +49,10 @@ export type LabOptions = {
   ) => SwitchServer
   readonly transport?: Transport
   readonly credentials?: Credentials
-  /** Returns a number in [0, 1) for the device's seeds and cookies. The default, `Math.random`, is enough for a lab. */
+  /**
+   * Returns a random number in [0, 1) for the device's handshake seeds and cookies. The default is `Math.random`,
+   * because the lab needs no secure randomness.
+   */
   readonly random?: () => number
   /** The users, tokens and failure delays of the emulated Proxmox API. */
   readonly proxmox?: PveOptions

@@ -4,8 +4,8 @@ import { setImmediate, setTimeout } from 'node:timers/promises'
 import { LabError } from './lab-fault.ts'
 
 /**
- * The backlog of the lab's listening sockets. It is small so that a few connections fill the queue, which holds one
- * more than this.
+ * The backlog of the lab's listening sockets. It is small so that a few connections fill the accept queue, whose
+ * capacity is the backlog plus one.
  */
 export const LISTEN_BACKLOG = 3
 const MAX_FILLERS = LISTEN_BACKLOG + 4

@@ -28,8 +28,8 @@ export class SimulatedNodes implements NodeAccess {
       get nowMs() {
         return lab.nowMs()
       },
-      // The world changes immediately. Errors can be ignored, because the lab already warns if a socket cannot be
-      // updated.
+      // The action takes effect immediately. Errors can be ignored, because the lab already logs a warning if a socket
+      // cannot be updated.
       act: (action: Action) => void lab.act(action).catch(() => {}),
     }
     this.#nodes = lab.world.clusters.flatMap((cluster) =>
@@ -43,7 +43,7 @@ export class SimulatedNodes implements NodeAccess {
     lab.onChange(() => this.#syncNodes())
   }
 
-  /** Offers every node a newer kernel and a newer security update than it has been offered so far. */
+  /** Makes a new kernel and a new security update available on every node. */
   releaseUpdates(): { readonly ok: boolean; readonly sentence: string } {
     this.#syncNodes()
     const busy = this.#nodes.find(({ inside }) => inside.dpkg !== undefined)

@@ -13,8 +13,8 @@ import type { SwitchServer } from './switches/switch-server.ts'
 import { UpsdServer } from './upsd/upsd-server.ts'
 
 /**
- * Creates the world that `spec` describes, serves it on loopback sockets and starts its clock. If that fails, for
- * example because a port is in use, it closes everything and throws `LabFault`.
+ * Creates the simulated world that `spec` describes, serves it on loopback sockets and starts its clock. If that fails,
+ * for example because a port is in use, it closes everything and throws `LabError`.
  */
 export async function startLab(options: LabOptions): Promise<Lab> {
   const { timeScale = 1, realMs = () => performance.now() } = options
@@ -114,7 +114,10 @@ async function openStrips(work: StripSetup): Promise<void> {
   }
 }
 
-/** Starts the reference target. It only accepts connections, which is enough for a TCP probe to succeed. */
+/**
+ * Starts the simulated gateway, which the watchdog probes to check its own network. It only accepts connections, which
+ * is enough for a TCP probe.
+ */
 function openGateway(address: string, port: number): Promise<Listener> {
   return Listener.open(address, port, (socket) => socket.resume())
 }

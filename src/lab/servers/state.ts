@@ -69,7 +69,7 @@ export type LabStripState = {
   readonly outlets: readonly OutletView[]
 }
 
-/** A snapshot of the whole lab as plain data, for display and for assertions. All times are in lab time. */
+/** A snapshot of the whole lab as plain data, for display and for assertions. All times are simulated times. */
 export type LabState = {
   readonly nowMs: number
   readonly timeScale: number

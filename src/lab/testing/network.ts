@@ -1,7 +1,10 @@
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 
-/** Listening on this host and port reserves a subnet. No lab server or daemon uses them. */
+/**
+ * A process reserves a subnet by listening on this host number and port in it. No lab server or daemon uses this
+ * address.
+ */
 const RESERVATION = { host: 254, port: 8001 }
 
 let next = process.pid

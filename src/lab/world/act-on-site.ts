@@ -22,7 +22,8 @@ export function actOnSite(world: World, action: SiteAction): ActResult {
 }
 
 function turnMains(world: World, on: boolean): ActResult {
-  // Update the battery charge first, because the time until now counts under the old conditions.
+  // Update the battery charge first, so that the elapsed time is accounted for at the previous charge or discharge
+  // rate.
   for (const ups of world.upses) updateCharge(world, ups)
   world.mainsOn = on
   for (const ups of world.upses) {

@@ -10,14 +10,16 @@ type OnHost =
   /** The kernel panics. With `rebootsAfterMs` the host restarts itself, as with a watchdog timer or kernel.panic. */
   | { readonly kind: 'panic'; readonly host: string; readonly rebootsAfterMs?: number }
   | { readonly kind: 'cut-net'; readonly host: string }
-  /** Restores the network, lets future boots succeed, and revives a hung or wedged host. */
+  /**
+   * Restores the host's network, lets future boots succeed, and recovers the host if its kernel or user space has hung.
+   */
   | { readonly kind: 'heal'; readonly host: string }
   | { readonly kind: 'shutdown'; readonly host: string }
   | { readonly kind: 'reboot'; readonly host: string }
   | { readonly kind: 'press-power-button'; readonly host: string }
   /** Holds the power button for five seconds, which forces the host into standby without a shutdown. */
   | { readonly kind: 'hold-power-button'; readonly host: string }
-  /** Makes the next `boots` boots hang. */
+  /** Makes the host hang on each of its next few boots; `boots` is their number. */
   | { readonly kind: 'break-boot'; readonly host: string; readonly boots: number }
   | { readonly kind: 'set-boot-time'; readonly host: string; readonly bootMs: number }
   /** Sets the watts that the running host draws in addition to its idle power. */
@@ -34,15 +36,24 @@ type OnStrip =
   | { readonly kind: 'strip-reboot'; readonly strip: string; readonly outlets: 'on' | 'off' | 'last' }
   /** Sets whether the firmware supports countdown timers. Removing support also cancels all running timers. */
   | { readonly kind: 'set-timers'; readonly strip: string; readonly supported: boolean }
-  /** Puts a different device at the strip's address. In this worst case, its relays still power the same hosts. */
+  /**
+   * Puts a different device at the power strip's address. To simulate the worst case, its relays still power the same
+   * hosts.
+   */
   | { readonly kind: 'swap-identity'; readonly strip: string; readonly deviceId: string }
 
 type OnUps =
   | { readonly kind: 'set-battery'; readonly ups: string; readonly percent: number }
-  /** `ups-heard` restarts upsd, which clears all faults and the forced shutdown flag. */
+  /**
+   * These actions inject upsd faults. `ups-heard` simulates a restart of upsd, which clears all faults and the forced
+   * shutdown flag.
+   */
   | { readonly kind: 'ups-silent' | 'ups-stale' | 'ups-driver-gone' | 'ups-heard'; readonly ups: string }
   | { readonly kind: 'ups-fsd'; readonly ups: string }
-  /** Overrides the variables that the driver reports, until `ups-heard`. An empty string is a valid value. */
+  /**
+   * Overrides the variables that the NUT driver reports, until the `ups-heard` action resets them. An empty string is a
+   * valid value.
+   */
   | { readonly kind: 'ups-says'; readonly ups: string; readonly variables: Readonly<Record<string, string>> }
   /** Switches the circuit breaker of this UPS only. The rest of the site keeps mains power. */
   | { readonly kind: 'ups-mains-off' | 'ups-mains-on'; readonly ups: string }

@@ -39,7 +39,7 @@ function runEvent(world: World, due: ScheduledEvent): void {
       if (due.ups.epoch === due.epoch) emptyBattery(world, due.ups)
       break
     case 'cluster-step':
-      // This step may have been superseded by an earlier one.
+      // Skip this event if the cluster's next step has since been rescheduled.
       if (due.cluster.nextMs === due.atMs) stepCluster(world, due.cluster)
       break
     default:

@@ -26,7 +26,7 @@ export class SimulatedPackageSystem {
   packages = [KERNEL, SECURITY]
   /** The versions that apt reports for each package. An unlisted package is upgraded from 1 to 2. */
   versions: Readonly<Record<string, { readonly from: string; readonly to: string }>> = {}
-  /** The kernel that the package `KERNEL` installs. */
+  /** The kernel version that upgrading the kernel package installs. */
   offeredKernel = NEW_KERNEL
   installedKernel = OLD_KERNEL
   upgradeMs = 60_000

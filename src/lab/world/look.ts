@@ -12,9 +12,9 @@ const KERNEL: SimulatedProbeResult = { says: 'life', proves: 'kernel' }
 const USERLAND: SimulatedProbeResult = { says: 'life', proves: 'userland' }
 
 /**
- * Returns the result of a probe by the watchdog, or by the host `from`, which the watchdog's own network faults do not
- * affect. A wedged host accepts a `banner` or `http` connection without responding, which proves only that its kernel
- * runs.
+ * Returns the result of probing a host from the watchdog, or from the host `from` if it is given. The watchdog's own
+ * network faults do not affect probes from a host. A host whose user space has hung accepts `banner` and `http`
+ * connections without responding, which proves only that its kernel is running.
  */
 export function simulateProbe(
   world: World,
@@ -38,7 +38,7 @@ export function simulateProbe(
   }
 }
 
-/** Returns the result of probing the gateway, which is the watchdog's reference target. */
+/** Returns the result of probing the gateway, which the watchdog uses to check its own network. */
 export function simulateGatewayProbe(world: World): SimulatedProbeResult {
   // If the lab has a UPS, the gateway is powered by it.
   const isSupplied = world.mainsOn || world.upses.some(({ output }) => output)

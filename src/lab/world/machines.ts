@@ -88,7 +88,7 @@ export type Ups = {
   readonly baseWatts: number
   readonly chargingWatts: number
   readonly lowPercent: number
-  /** Whether the UPS's own input circuit is on. It has mains power only if the site does too. */
+  /** Whether the UPS's own circuit breaker is on. The UPS has mains power only if the site has it too. */
   inputOn: boolean
   /** The battery charge at `meteredAtMs`. */
   chargeWattMs: number

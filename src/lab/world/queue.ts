@@ -12,7 +12,7 @@ export function enqueue(world: World, atMs: number, due: ScheduledEvent): void {
   world.queue.splice(index, 0, { atMs: at, due })
 }
 
-/** Returns the time of the next scheduled event in virtual milliseconds, or undefined if there is none. */
+/** Returns the time of the next scheduled event in simulated milliseconds, or undefined if there is none. */
 export function nextDueMs(world: World): number | undefined {
   return world.queue[0]?.atMs
 }

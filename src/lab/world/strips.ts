@@ -6,9 +6,9 @@ import { recordSwitching } from './record.ts'
 import type { World } from './types.ts'
 
 /**
- * Describes how a command reaches the relay, as data that a simulation can generate and shrink. By default the command
- * applies immediately. With `applies: false` the relay never moves, `landsAtMs` delays the command, and
- * `landsAgainAtMs` repeats it. Times are in virtual milliseconds.
+ * Describes how a command reaches the relay. It is plain data so that property tests can generate and shrink it. By
+ * default the command applies immediately. With `applies: false` the relay never switches, `landsAtMs` delays the
+ * command, and `landsAgainAtMs` repeats it. Times are in simulated milliseconds.
  */
 export type RelayDelivery = {
   readonly applies?: boolean
@@ -36,7 +36,7 @@ export function sendRelayCommand(world: World, outlet: Outlet, on: boolean, deli
 }
 
 export function setRelay(world: World, outlet: Outlet, on: boolean, by: Cause): void {
-  // The relays latch, and move only while the strip's own electronics have power.
+  // These are latching relays, which can switch only while the power strip itself has power.
   if (!outlet.strip.powered || outlet.on === on) return
   outlet.on = on
   outlet.onSinceMs = world.nowMs
@@ -48,8 +48,8 @@ export function setRelay(world: World, outlet: Outlet, on: boolean, by: Cause): 
 export type TimerRefusal = 'not-supported' | 'table-is-full'
 
 /**
- * Arms the timer inside the device. As on the real strip, each outlet has room for one rule, and a rule that has fired
- * occupies it until it is cleared.
+ * Starts an outlet's countdown timer. As on a real power strip, each outlet can store one rule, and a rule that has
+ * fired remains until it is cleared.
  */
 export function armTimer(
   world: World,

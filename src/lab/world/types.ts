@@ -6,7 +6,10 @@ export type PowerCut = {
   readonly atMs: number
   readonly host: string
   readonly by: Cause
-  /** The `STRIP/OUTLET` that cut the host's last supply, or undefined if no relay caused the loss. */
+  /**
+   * The outlet, as `STRIP/OUTLET`, whose relay cut the host's last power supply. It is undefined if the power loss had
+   * another cause.
+   */
   readonly byOutlet?: string
   readonly hostWas: HostState
 }
@@ -45,7 +48,7 @@ export type World = {
   readonly queue: QueuedEvent[]
   readonly cuts: PowerCut[]
   readonly switchings: Switching[]
-  /** The number of entries that were dropped from the two logs because they were full. */
+  /** The number of entries that were dropped because the logs of power cuts and relay changes were full. */
   forgotten: number
   timersArmed: number
 }

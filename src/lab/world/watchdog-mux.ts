@@ -8,7 +8,7 @@ const MUX_PID = 812
 
 type LabHandle = { act(action: Action): unknown }
 
-/** Simulates watchdog-mux and softdog on a node, as they are seen and changed from a shell. */
+/** Simulates watchdog-mux and softdog on a node, for the shell commands that inspect and control them. */
 export class WatchdogMux {
   readonly #around: LabHandle
   readonly #cluster: Cluster
@@ -73,14 +73,19 @@ export class WatchdogMux {
     return { ok: true }
   }
 
-  /** An LRM that holds its lock is a client of watchdog-mux, and so is the HA manager while HA is armed. */
+  /**
+   * Reports whether any process is connected to watchdog-mux. The LRM is connected while it holds its lock, and the HA
+   * manager is connected while HA is armed.
+   */
   #hasClients(): boolean {
     const { lrm, name } = this.#node
     const { master, armed } = this.#cluster.ha
     return lrm.state === 'active' || lrm.state === 'lost_agent_lock' || (master === name && armed === 'armed')
   }
 
-  /** A boot starts watchdog-mux unless it is masked, and watchdog-mux loads softdog. */
+  /**
+   * Resets the state after a reboot, which starts watchdog-mux unless it is masked. watchdog-mux in turn loads softdog.
+   */
   #followBoot(): void {
     if (this.#bootCount === this.#node.bootCount) return
     this.#bootCount = this.#node.bootCount

@@ -21,7 +21,8 @@ const OK = 0
 const INVALID_COMMAND = 0xc1
 
 /**
- * Emulates a BMC with enough of IPMI 2.0 for the real ipmitool. The first outlet of a strip acts as its chassis power.
+ * Emulates a BMC that implements enough of IPMI 2.0 for the real ipmitool. The first outlet of a simulated power strip
+ * represents the chassis power.
  */
 export class IpmiServer extends SwitchServer implements Bmc {
   cipher: Bmc['cipher'] = 3
@@ -44,7 +45,7 @@ export class IpmiServer extends SwitchServer implements Bmc {
     return ''
   }
 
-  /** `port` is for UDP. The TCP listener only keeps track of whether the BMC is reachable. */
+  /** Listens on the given UDP port. A TCP listener is also opened, but only to track whether the BMC is reachable. */
   override async listen(address: string, port: number): Promise<this> {
     await once(this.#udp.bind(port, address), 'listening')
     await super.listen(address, 0)
@@ -107,7 +108,10 @@ export class IpmiServer extends SwitchServer implements Bmc {
 
 const commandOf = (message: Buffer): number => ((message.readUInt8(1) >> 2) << 8) | message.readUInt8(5)
 
-/** Handles requests outside a session. The only reply is that channel 1 accepts named users, over IPMI 2.0 only. */
+/**
+ * Handles requests outside a session. Only the capabilities query is supported; it reports that channel 1 accepts named
+ * users over IPMI 2.0.
+ */
 function respondWithoutSession(message: Buffer): Buffer | undefined {
   if (commandOf(message) !== COMMAND.capabilities) return undefined
   const response = respond(message, [OK, 1, 0x80, 0x04, 0x02, 0, 0, 0, 0])

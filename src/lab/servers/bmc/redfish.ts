@@ -17,9 +17,9 @@ function error(status: number, message: string): SwitchAnswer {
 }
 
 /**
- * Emulates a BMC with the power-related resources of DMTF's mockup public-rackmount1 (Redfish 1.15). Its systems are
- * the first outlets of a strip. Unlike the mockup, it requires a login, actually switches power, and rejects a request
- * for the current power state.
+ * Emulates a BMC with the power-related resources of DMTF's mockup public-rackmount1 (Redfish 1.15). Each system is
+ * backed by an outlet of a simulated power strip. Unlike the mockup, it requires a login, actually switches power, and
+ * rejects a request for the power state that is already in effect.
  */
 export class RedfishServer extends HttpSwitchServer {
   systemCount = 1
@@ -117,7 +117,7 @@ export class RedfishServer extends HttpSwitchServer {
     if (!headers['content-type']?.startsWith('application/json')) return error(415, 'UnrecognizedRequestBody')
     const type = String(parseJsonObject(body)?.ResetType)
     if (!this.resetTypes.includes(type)) return error(400, 'ActionParameterNotSupported')
-    // The other types leave a hung host with its power on.
+    // The other reset types have no effect on a hung host, so its power stays on.
     const on = { On: true, ForceOn: true, ForceOff: false }[type]
     if (on === system.on) return error(409, 'NoOperation')
     if (on !== undefined) this.switchRelay(system, on)

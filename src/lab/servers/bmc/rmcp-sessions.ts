@@ -24,7 +24,8 @@ export type Bmc = {
   readonly login: Login | undefined
   readonly cipher: keyof typeof SUITES
   /**
-   * How the BMC rejects the other cipher suite. A listed suite can still be unused or limited in the privilege table.
+   * How the BMC rejects a cipher suite other than its own. A suite that it advertises may still be unused or limited in
+   * its privilege table.
    */
   readonly otherSuite: 'unknown' | 'unused' | 'limited' | 'ignored'
   /** The user's highest privilege level: 2 is user, 3 is operator and 4 is administrator. */
@@ -151,7 +152,7 @@ function frame(type: number, payload: Buffer, session?: Session): Buffer {
   return Buffer.concat([header, payload])
 }
 
-/** The padding is 1, 2, 3, ... and then its length. */
+/** Encrypts a message. The padding consists of the bytes 1, 2, 3, ..., followed by the padding length. */
 function encrypt(key: Buffer, message: Buffer): Buffer {
   const padding = Array.from({ length: 15 - (message.length % 16) }, (_, index) => index + 1)
   const iv = randomBytes(16)

@@ -10,7 +10,7 @@ export type StoredAlert = {
   readonly generatorUrl: string
 }
 
-/** The grouping and timing of the only route. The defaults are the same as Alertmanager's. */
+/** The grouping and timing settings of the emulator's single route. The defaults are the same as Alertmanager's. */
 export type RouteOptions = {
   readonly groupBy: readonly string[]
   readonly groupWaitMs: number
@@ -109,7 +109,7 @@ export class AlertmanagerGroups {
     resolved: readonly StoredAlert[],
     atMs: number,
   ): boolean {
-    // An alert that was never sent is not sent as resolved.
+    // If no firing notification was ever sent, no resolved notification is sent either.
     if (entry === undefined) return firing.length > 0
     if (!firing.every(({ fingerprint }) => entry.firing.has(fingerprint))) return true
     if (firing.length === 0) return entry.firing.size > 0

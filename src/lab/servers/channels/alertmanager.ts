@@ -132,8 +132,8 @@ export class AlertmanagerEmulator implements ChannelEmulator {
 
 /**
  * Merges an alert that is pushed again, like `Alerts.Put` in provider/mem/mem.go and `Alert.Merge` in types/types.go.
- * If the time ranges do not overlap, the new alert replaces the old one. Otherwise the earlier start is kept. An end in
- * the past takes effect, and if both ends are in the future, the later one wins.
+ * If the time ranges do not overlap, the new alert replaces the old one. Otherwise the earlier start time is kept. An
+ * end time in the past resolves the alert, and if both end times are in the future, the later one wins.
  */
 function mergeAlert(old: StoredAlert | undefined, posted: StoredAlert): StoredAlert {
   if (old === undefined) return posted

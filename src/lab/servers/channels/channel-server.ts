@@ -57,7 +57,7 @@ export class ChannelServer {
     this.#server = createServer((incoming, outgoing) => void this.#handleRequest(incoming, outgoing))
   }
 
-  /** Starts a server; port 0 picks a free port. Throws `LabFault` if it cannot listen. */
+  /** Starts a server; port 0 picks a free port. Throws `LabError` if it cannot listen. */
   static async open(manners: ChannelEmulator, address = '127.0.0.1', port = 0): Promise<ChannelServer> {
     const server = new ChannelServer(manners)
     await new Promise<void>((resolve, reject) => {

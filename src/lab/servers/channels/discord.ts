@@ -9,7 +9,9 @@ export type DiscordMessage = {
   readonly content: string
   readonly embeds: readonly DiscordEmbed[]
   readonly username?: string
-  /** The mentions that caused a ping: `everyone`, `role:ID` or `user:ID`. Edits never ping. */
+  /**
+   * The mentions that notified someone: `everyone`, `role:ID` or `user:ID`. Editing a message never notifies anyone.
+   */
   readonly pinged: readonly string[]
   readonly edits: number
 }
@@ -206,7 +208,10 @@ function dedupeEmbeds(embeds: readonly DiscordEmbed[]): DiscordEmbed[] {
   return embeds.filter(({ url }) => url === undefined || (!urls.has(url) && urls.add(url)))
 }
 
-/** Returns the mentions that cause a ping. Mentions in embeds never do. Without `allowed_mentions`, all are allowed. */
+/**
+ * Returns the mentions that notify someone. Mentions in embeds never do. If `allowed_mentions` is missing, all mentions
+ * are allowed.
+ */
 function pingedBy(content: string, allowed: AllowedMentions = { parse: ['roles', 'users', 'everyone'] }): string[] {
   const { parse = [], roles = [], users = [] } = allowed
   const pinged = new Set<string>()

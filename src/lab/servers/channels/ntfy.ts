@@ -38,7 +38,7 @@ export class NtfyEmulator implements ChannelEmulator {
     this.#filledMs = this.#options.now()
   }
 
-  /** The IDs of the sequences whose notifications have been cleared. */
+  /** The sequence IDs of the notifications that have been cleared. */
   readonly #cleared = new Set<string>()
 
   /** The notifications that a phone would show: the newest message of each sequence that has not been cleared. */

@@ -2,7 +2,7 @@ import { Bucket, type BucketOptions } from './bucket.ts'
 import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
 import { slackErrorOf, textsOf } from './slack-form.ts'
 
-/** A message as a reader sees it. */
+/** A message as it appears to a Slack user. */
 export type SlackMessage = {
   /** The visible pieces of text, unescaped. The links are listed in `links`. */
   readonly shown: readonly string[]

@@ -4,7 +4,10 @@ export type LabCheckIn = { readonly ok: boolean; readonly message: string }
 
 const MAX_MESSAGE = 256
 
-/** Emulates Dead Man's Snitch. Clients check in at `/<token>?m=&s=`; a missing, empty or zero `s` means success. */
+/**
+ * Emulates Dead Man's Snitch. Clients check in at `/<token>?m=MESSAGE&s=STATUS`; a missing, empty or zero status means
+ * success.
+ */
 export class DeadMansSnitchEmulator implements ChannelEmulator {
   readonly name = 'dead-mans-snitch'
   readonly snitches = new Map<string, LabCheckIn[]>()

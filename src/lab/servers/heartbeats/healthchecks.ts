@@ -6,7 +6,7 @@ export type LabCheck = {
   readonly slug: string
   /** The status is `new` until the first success or failure ping. */
   status: 'new' | 'up' | 'down'
-  /** The `rid` of the run in progress, or an empty string if that run has no ID. */
+  /** The run ID (`rid`) of the job run in progress, or an empty string if that run has no ID. */
   startedRun: string | undefined
   readonly pings: LabPing[]
 }

@@ -7,9 +7,9 @@ const MAX_PING_MS = 86_400_000
 const BUFFER_MS = 1_000
 
 /**
- * Reports whether a monitor without retries would have gone down between the first of these successful pushes and
- * `untilMs`. It goes down after its interval plus one second without a push (`bufferTime` in server/model/monitor.js of
- * 2.5.3).
+ * Reports whether a monitor without retries would have been marked as down between the first of these successful pushes
+ * and `untilMs`. That happens if no push arrives for its interval plus one second (`bufferTime` in
+ * server/model/monitor.js of Uptime Kuma 2.5.3).
  */
 export function wasDown(pushesMs: readonly number[], intervalMs: number, untilMs: number): boolean {
   return pushesMs.some((atMs, index) => (pushesMs[index + 1] ?? untilMs) - atMs > intervalMs + BUFFER_MS)

@@ -7,8 +7,8 @@ import { parseObject, type RequestContext, type RequestKind } from './reply.ts'
 import { BoundedRecord, type Query, type Violation, type ViolationCode } from './violations.ts'
 
 /**
- * The device's access to the lab. `catchUp` runs the events that are due, and `changed` updates the sockets to match
- * the simulated world.
+ * The lab services that an emulated device uses. `catchUp` runs the events that are due, and `changed` updates the
+ * sockets to match the simulation.
  */
 export type DeviceEnvironment = {
   readonly world: World
@@ -29,8 +29,8 @@ const RECORD_LIMIT = 500
 const MAX_SCHEDULED_FAULTS = 100
 
 /**
- * Holds the state that all transports share: the faults, the request log and the dialect. It serves one query at a
- * time.
+ * Holds the state that all transports of a device share: its faults, its request log and its JSON protocol. It serves
+ * one query at a time.
  */
 export class Device {
   readonly strip: Strip
@@ -39,7 +39,7 @@ export class Device {
   faults: StripFaults = { ...NO_FAULTS }
   readonly violations = new BoundedRecord<Violation>(RECORD_LIMIT)
   readonly queries = new BoundedRecord<Query>(RECORD_LIMIT)
-  /** The start time of each exchange, including handshakes, in real milliseconds. */
+  /** The start time of each request, including handshakes, in milliseconds of real time. */
   readonly contacts = new BoundedRecord<number>(RECORD_LIMIT)
   /** The number of delayed commands that never arrived because the client had reset its connection. */
   takenBack = 0
@@ -140,7 +140,10 @@ export class Device {
   }
 }
 
-/** Reports whether the client resets its connection within `ms`, which stops its kernel from retransmitting. */
+/**
+ * Reports whether the client resets its connection within `ms`, which stops its TCP stack from retransmitting the
+ * command.
+ */
 async function isCancelledByReset(client: Socket, ms: number): Promise<boolean> {
   let reset = false
   const onError = (error: NodeJS.ErrnoException) => {

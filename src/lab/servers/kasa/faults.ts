@@ -1,16 +1,20 @@
 /** Persistent faults and firmware quirks, which apply until they are changed. */
 export type StripFaults = {
-  /** Some firmware forgets the session after every request. */
+  /** The device discards the session after every request, as some firmware does. */
   sessionDiesAfterOneRequest: boolean
   /**
-   * A handshake within this many real milliseconds of the previous one fails like a wrong password. 0 disables this.
+   * A handshake within this many milliseconds of the previous one fails as if the password were wrong. The interval is
+   * in real time, and 0 disables it.
    */
   throttledHandshakeMs: number
-  /** The time that the device takes to respond to a handshake, in real milliseconds. */
+  /** The time that the device takes to respond to a handshake, in milliseconds of real time. */
   slowHandshakeMs: number
   /** The device lists `00` to `05` as child IDs, but commands still need the full 42 digits. */
   twoDigitChildIds: boolean
-  /** The delay before a request is executed, in real milliseconds. It is executed even if the client has given up. */
+  /**
+   * The delay before a request is executed, in milliseconds of real time. The request is executed even if the client
+   * has timed out.
+   */
   slowMs: number
   /** The device sends its responses in small fragments. */
   fragmentAnswers: boolean
@@ -18,17 +22,22 @@ export type StripFaults = {
   closesConnections: boolean
   /** The device acknowledges every switching command but does not move the relay. */
   ackWithoutApplying: boolean
-  /** The meter reports milliwatts (hardware 2.0) or floats without units (older firmware), or there is no meter. */
+  /**
+   * The format of meter readings: milliwatts (hardware 2.0), floats without units (older firmware), or no meter at all.
+   */
   meter: 'milli' | 'floats' | 'none'
-  /** The session lifetime that the device announces and enforces, in real seconds. */
+  /** The session lifetime that the device announces and enforces, in seconds of real time. */
   sessionTimeoutSeconds: number
   /** An OFF command cancels the outlet's countdown, as has been reported for the KP115. */
   offCancelsTimer: boolean
   /** After a power loss the HTTP port stays closed until a discovery datagram arrives, as on a P110 with firmware 1.4.6. */
   deafUntilDiscovered: boolean
-  /** Fields that are added to what a Tapo outlet reports about itself. */
+  /** Extra fields to include in the device information of a Tapo outlet. */
   tapoInfo: Readonly<Record<string, unknown>>
-  /** Version 1 is the earliest firmware, which expects the password itself rather than its hash. */
+  /**
+   * The AES login version. Version 1 is used by the earliest firmware, which expects the password itself rather than
+   * its hash.
+   */
   aesLoginVersion: 1 | 2
   /** The TPAP passcode consists of the username and password, rather than a hash of the password alone. */
   tpapUsesName: boolean
@@ -73,14 +82,14 @@ export type Garbage = (typeof GARBAGE)[number]
  */
 export type RequestFault = { readonly count: number; readonly of?: 'switching' | 'timers' | 'other' | 'any' } & (
   | { readonly kind: 'lose-command' | 'lose-answer'; readonly how?: 'cut' | 'silence' }
-  /** The command gets no response, and is applied after `delayMs` of lab time. */
+  /** The command gets no response, and is applied after `delayMs` of simulated time. */
   | { readonly kind: 'late-command'; readonly delayMs: number }
   /**
    * The command is lost, and the client's kernel retransmits it until it arrives after `delayMs` of real time. It still
    * arrives if the client has closed the connection, but not if the client has reset it.
    */
   | { readonly kind: 'held-command'; readonly delayMs: number }
-  /** The command is applied and acknowledged, and then applied again after `delayMs` of lab time. */
+  /** The command is applied and acknowledged, and then applied again after `delayMs` of simulated time. */
   | { readonly kind: 'repeat-command'; readonly delayMs: number }
   | { readonly kind: 'ack-without-applying' }
   | { readonly kind: 'double-answer' }

@@ -9,7 +9,10 @@ export type Model = {
   readonly dialect: Dialect
 }
 
-/** The emulated models. A strip has as many outlets as the simulated world gives it; a plug uses only the first. */
+/**
+ * The emulated models. A power strip has as many outlets as the simulation defines, while a single plug uses only the
+ * first.
+ */
 export const MODELS = {
   HS300: { label: 'HS300(US)', type: 'IOT.SMARTPLUGSWITCH', dialect: iotDialect },
   P316M: {

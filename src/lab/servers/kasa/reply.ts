@@ -9,7 +9,7 @@ import {
 import type { StripFaults } from './faults.ts'
 import type { Query, ViolationCode } from './violations.ts'
 
-/** The state that a request can access. `delivery` determines whether and when a command reaches the relay. */
+/** The state that a request handler can access. `delivery` determines whether and when a command reaches the relay. */
 export type RequestContext = {
   readonly world: World
   readonly strip: Strip
@@ -19,8 +19,8 @@ export type RequestContext = {
 }
 
 /**
- * The outlet that a request addresses. It is `none` if the request names no child, and `unknown` if there is no such
- * child.
+ * The outlet that a request addresses. It is `none` if the request has no child ID, and `unknown` if no outlet has that
+ * ID.
  */
 export type AddressedOutlet = Outlet | 'none' | 'unknown'
 export type Reply = Record<string, unknown>

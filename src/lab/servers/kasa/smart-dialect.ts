@@ -1,7 +1,10 @@
 import { armTimer, clearTimers, type Outlet, readOutlet, type Strip } from '../../world/index.ts'
 import { type Dialect, isObject, MAC, type Reply, type RequestContext, switchOutlet } from './reply.ts'
 
-/* This file implements the Tapo dialect, based on the recordings in python-kasa at a29d061 (tests/fixtures/smart). */
+/*
+ * This file implements the JSON protocol of Tapo devices, based on the recorded responses in python-kasa at a29d061
+ * (tests/fixtures/smart).
+ */
 
 type Hardware = {
   readonly model: string
@@ -95,7 +98,7 @@ function answerAsParent(hardware: Hardware, bench: RequestContext, method: strin
   }
   if (method !== 'get_child_device_list') return UNKNOWN_METHOD
   const start = Number(given.start_index ?? 0)
-  // Like the P300, list the outlets in reverse order.
+  // List the outlets in reverse order, as the Tapo P300 does.
   const page = bench.strip.outlets.toReversed().slice(start, start + CHILDREN_PER_PAGE)
   return ok({
     child_device_list: page.map((outlet) => describe(hardware, bench, outlet)),

@@ -13,7 +13,10 @@ import { createWebServer, empty, type TransportResult, type WebRequest } from '.
 import { serveXor } from './transports/xor-server.ts'
 import type { Query, Violation } from './violations.ts'
 
-/** `locked` stands for future firmware with an unknown protocol, which responds with 403 to all known ones. */
+/**
+ * The wire protocol of a device. `locked` simulates future firmware with an unknown protocol, which rejects all known
+ * protocols with HTTP 403.
+ */
 export type Transport = KlapVersion | 'legacy-xor' | 'aes' | 'tpap' | 'locked'
 
 const ENCRYPTION: Record<Transport, string> = {
@@ -148,7 +151,7 @@ export class StripServer {
     return this.#device.takenBack
   }
 
-  /** Returns the start times of the most recent exchanges, including handshakes, in real milliseconds. */
+  /** Returns the start times of the most recent requests, including handshakes, in milliseconds of real time. */
   exchangeTimes(): readonly number[] {
     return this.#device.contacts.all()
   }

@@ -4,7 +4,8 @@ import { Agent, type IncomingHttpHeaders, request } from 'node:http'
 import { connect, type Socket } from 'node:net'
 
 /*
- * These clients exist only to test the emulator. They share no code with it, so that a bug cannot cancel itself out.
+ * These clients exist only to test the emulator. They share no code with it, so that the same bug on both sides cannot
+ * go unnoticed.
  */
 
 const digest = (name: string, ...parts: (string | Buffer)[]) =>
@@ -115,7 +116,7 @@ export class TestKlapClient {
     return JSON.parse(Buffer.concat([decipher.update(sealed), decipher.final()]).toString())
   }
 
-  // biome-ignore lint/suspicious/noExplicitAny: the tests look into answers of many shapes.
+  // biome-ignore lint/suspicious/noExplicitAny: the tests inspect responses of many different shapes.
   async query(message: unknown): Promise<any> {
     const { status, body } = await this.send(message)
     assert.equal(status, 200)
@@ -180,7 +181,7 @@ export class TestXorClient {
     }
   }
 
-  // biome-ignore lint/suspicious/noExplicitAny: the tests look into answers of many shapes.
+  // biome-ignore lint/suspicious/noExplicitAny: the tests inspect responses of many different shapes.
   async query(message: unknown): Promise<any> {
     this.send(message)
     return JSON.parse(await this.frame())

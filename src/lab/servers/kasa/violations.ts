@@ -18,7 +18,7 @@ export type Violation = {
   readonly detail: string
 }
 
-/** A logged request, with the method names of its dialect. `child` is the outlet number. */
+/** An entry in the device's request log. `child` is the outlet number. */
 export type Query = {
   readonly atMs: number
   readonly realMs: number

@@ -94,8 +94,8 @@ export function hasPrivilege(caller: Caller, path: string, ...anyOf: readonly st
 }
 
 /**
- * Enforces a permission such as `["perm", "/nodes/{node}", ["Sys.Audit"], "any", 1]`. `all` and `world` allow any
- * caller.
+ * Enforces a permission such as `["perm", "/nodes/{node}", ["Sys.Audit"], "any", 1]`. The permissions `all` and `world`
+ * allow any caller.
  */
 export function checkPermission(
   permission: Permission | undefined,

@@ -48,7 +48,7 @@ export const agentExec: RouteHandler = (call) => {
   return { pid }
 }
 
-/** Returns the result of a command. The agent reports it only once and then forgets the command. */
+/** Returns the result of a command. The guest agent reports the result only once and then discards it. */
 export const agentExecStatus: RouteHandler = (call) => {
   const { commands } = systemOf(guestAllowingCommand(call, 'guest-exec-status'))
   const { pid = '' } = call.parameters

@@ -111,7 +111,7 @@ export function nodeRow(call: ApiCall, name: string): Record<string, unknown> {
 export const DISK_BYTES = 270_553_174_016
 export const DISK_USED_BYTES = 36_682_629_120
 
-/** Returns a pseudo-random CPU usage that always has a fractional part, like a real one. */
+/** Returns a pseudo-random CPU usage ratio. Like a real reading, it is never a whole number. */
 export function cpuUsage({ world }: ApiCall, name: string): number {
   return 0.05 + ((hash(`${name}@${Math.floor(world.nowMs / 10_000)}`) % 4_000) + 0.5) / 10_000
 }

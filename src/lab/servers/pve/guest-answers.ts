@@ -205,7 +205,7 @@ export function guestWithAgent(call: ApiCall): Guest {
   return guest
 }
 
-/** Returns the network addresses that the guest agent reports. Fails if the agent is not available. */
+/** Returns the network addresses that the guest agent reports. Throws if the agent is not available. */
 export const agentInterfaces: RouteHandler = (call) => {
   const guest = guestWithAgent(call)
   const address = (ip: string) => ({ 'ip-address': ip, 'ip-address-type': kind(ip), prefix: 24 })

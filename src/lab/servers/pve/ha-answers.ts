@@ -42,9 +42,9 @@ function reportsFencing(call: ApiCall): boolean {
 }
 
 /**
- * Returns the status entry of a service. Once the manager has processed an `ignored` service, it drops it and only its
- * configuration is reported. While HA is disarmed with `ignore`, the manager keeps its states and only the displayed
- * state changes.
+ * Returns the status entry of an HA service. The HA manager drops a service once it is `ignored`, so only its
+ * configuration is reported. While HA is disarmed in `ignore` mode, the HA manager keeps the service states and only
+ * the displayed state changes.
  */
 function serviceItem(call: ApiCall, { sid, node, state, requested }: ServiceView) {
   const { armed, mode } = call.cluster.ha
@@ -89,7 +89,10 @@ function lrmItem(call: ApiCall, name: string, lrm: LrmView | undefined) {
   }
 }
 
-/** Returns the mode that an LRM last wrote, except that `active` becomes `disarm` while HA is disarmed. */
+/**
+ * Returns the mode that a local resource manager (LRM) last reported, except that `active` becomes `disarm` while HA is
+ * disarmed.
+ */
 function modeOf({ cluster }: ApiCall, written: LrmMode = 'active'): LrmMode | 'disarm' {
   return written === 'active' && cluster.ha.armed !== 'armed' ? 'disarm' : written
 }
@@ -154,7 +157,8 @@ export const haResources: RouteHandler = (call) => {
 }
 
 /**
- * Changes the requested state. The manager applies it in its next round, and an LRM releases its lock only much later.
+ * Changes the requested state of an HA resource. The HA manager applies it in its next round, and the node's LRM
+ * releases its lock much later.
  */
 export const setHaResource: RouteHandler = ({ cluster, node, parameters, delays }) => {
   const service = cluster.ha.services.find(({ sid }) => sid === parameters.sid)
@@ -197,7 +201,7 @@ export const disarm: RouteHandler = (call) => {
   const { world, cluster, node, parameters, delays } = call
   if (!reportsFencing(call)) throw new PveHttpError(501, "Method 'POST /cluster/ha/status/disarm-ha' not implemented")
   if (!node.quorate) throw noQuorum(delays.lockMs)
-  // The call only queues a command for the manager, which ignores it if HA is already disarmed.
+  // This call only queues a command for the HA manager, which ignores it if HA is already disarmed.
   disarmHa(world, cluster, parameters['resource-mode'] === 'ignore' ? 'ignore' : 'freeze')
   return null
 }

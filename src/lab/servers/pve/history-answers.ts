@@ -108,7 +108,10 @@ export const storageHistory: RouteHandler = (call) => {
   return rrdPoints(call, node.boots[0]?.startMs ?? 0, () => ({ total: storage.totalBytes, used: usedBytes(storage) }))
 }
 
-/** This route exists since 8.3. It covers all reachable nodes, or only this node if `local-only` is set. */
+/**
+ * Exports the metrics of all reachable nodes, or only of this node if `local-only` is set. This route was added in
+ * Proxmox VE 8.3.
+ */
 export const metricsExport: RouteHandler = (call) => {
   const { world, cluster, node: viewer, wall, parameters, version } = call
   if (version === '7.4') throw new PveHttpError(501, "Method 'GET /cluster/metrics/export' not implemented")

@@ -41,8 +41,8 @@ export const migrationCheck = (type: 'qemu' | 'lxc'): RouteHandler => {
 }
 
 /**
- * Starts a migration. Only a few errors reject the request. Most fail the task instead, and for an HA guest even the
- * task succeeds.
+ * Starts a migration. Only a few errors cause the request itself to fail; most fail the migration task instead. For an
+ * HA guest, the task succeeds even if the migration fails.
  */
 export const migrateGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {

@@ -141,8 +141,8 @@ export const nodeReplication: RouteHandler = (call) => {
 }
 
 /**
- * Schedules a job to run within a minute. Version 9 requires a privilege on the guest; earlier versions require one on
- * `/storage`.
+ * Schedules a replication job to run within a minute. Proxmox VE 9 requires a privilege on the guest; earlier versions
+ * require one on `/storage`.
  */
 export const replicateNow: RouteHandler = (call) => {
   const { cluster, node, caller, parameters, world } = call

@@ -36,17 +36,17 @@ export type PveOptions = {
   /** Returns the wall-clock time at which the lab starts, in Unix milliseconds. The default is `Date.now`. */
   readonly wallStartMs?: () => number
   /**
-   * Lab milliseconds per millisecond of the nodes' wall clock. By default it is the lab's time scale, so nodes show
-   * real time.
+   * The simulated milliseconds that pass per millisecond on the nodes' clocks. The default is the lab's time scale, so
+   * that the nodes show real time.
    */
   readonly wallScale?: number
 }
 
-/** How long Proxmox takes to report each kind of failure, in real milliseconds. */
+/** How long Proxmox takes to report each kind of failure, in milliseconds of real time. */
 export type PveDelays = {
   /** The delay before a wrong password or token is rejected. */
   readonly refusedLoginMs: number
-  /** The delay before a request to an unreachable peer fails with 595. */
+  /** The delay before a request that is proxied to an unreachable node fails with HTTP 595. */
   readonly unreachableMs: number
   /** The timeout for locking the cluster file system without quorum. */
   readonly lockMs: number

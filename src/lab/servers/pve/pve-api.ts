@@ -16,7 +16,7 @@ import { errorReplyOf, type Reply, readParameters, replyOf, send, sendMalformed 
 const ROOT = '/api2/json'
 const MAX_RECORDED = 2_000
 
-/** The API's access to the lab. */
+/** The lab state and callbacks that the emulated API uses. */
 export type PveEnvironment = {
   readonly world: World
   readonly wall: NodeWallClock

@@ -3,7 +3,7 @@ export class PveHttpError extends Error {
   override name = 'Refusal'
   readonly status: number
   readonly errors: Readonly<Record<string, string>> | undefined
-  /** The delay before the response is sent, in real milliseconds. */
+  /** The delay before the response is sent, in milliseconds of real time. */
   readonly afterMs: number
 
   constructor(status: number, text: string, more: { errors?: Record<string, string>; afterMs?: number } = {}) {

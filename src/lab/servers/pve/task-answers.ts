@@ -19,8 +19,8 @@ function pstart(task: Task): number {
 }
 
 /**
- * Each node lists its running tasks, and then its newest finished ones up to this total (pve-common,
- * PVE/RESTEnvironment.pm).
+ * The maximum number of tasks listed per node. Running tasks come first, followed by the newest finished ones
+ * (pve-common, PVE/RESTEnvironment.pm).
  */
 const MAX_LISTED_TASKS = 25
 
@@ -36,8 +36,8 @@ function recentTasks({ cluster }: ApiCall): readonly Task[] {
 }
 
 /**
- * Lists the tasks of all nodes as known to this node. A task that was running when its node was lost still appears to
- * run.
+ * Lists the tasks of all nodes as known to this node. A task that was running when its node left the cluster is still
+ * shown as running.
  */
 export const clusterTasks: RouteHandler = (call) => {
   const { node: viewer } = call

@@ -43,7 +43,7 @@ export const setConfig: RouteHandler = (call) => {
   return null
 }
 
-/** The lock is checked only in the task, and HA is not involved. */
+/** Resets a VM without involving HA. If the VM is locked, the request succeeds and the task fails. */
 export const resetVm: RouteHandler = (call) => {
   const { guest, status } = requireLocalGuest(call, 'qemu')
   if (status !== 'running') throw new PveHttpError(500, `VM ${guest.vmid} not running`)

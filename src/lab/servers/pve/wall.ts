@@ -1,8 +1,8 @@
 import type { ClusterNode } from '../../world/index.ts'
 
 /**
- * Converts lab time to the nodes' wall-clock time. By default the nodes show real time even in an accelerated lab, so
- * simulated durations appear shorter.
+ * Converts simulated time to the nodes' wall-clock time. By default the nodes show real time even in an accelerated
+ * lab, so simulated durations appear shorter.
  */
 export class NodeWallClock {
   readonly #startMs: number
@@ -15,17 +15,17 @@ export class NodeWallClock {
     this.#scale = scale
   }
 
-  /** Converts a lab time to Unix milliseconds, including the clock skew of `node` if it is given. */
+  /** Converts a simulated time to Unix milliseconds, including the clock skew of `node` if it is given. */
   ms(labMs: number, node?: ClusterNode): number {
     return this.#startMs + (labMs - this.#labStartMs) / this.#scale + (node?.clockSkewMs ?? 0)
   }
 
-  /** Converts a lab time to whole Unix seconds. */
+  /** Converts a simulated time to whole Unix seconds. */
   s(labMs: number, node?: ClusterNode): number {
     return Math.floor(this.ms(labMs, node) / 1000)
   }
 
-  /** Converts a duration in lab time to whole wall-clock seconds. */
+  /** Converts a simulated duration to whole wall-clock seconds. */
   spanS(labMs: number): number {
     return Math.max(0, Math.floor(labMs / this.#scale / 1000))
   }

@@ -52,7 +52,7 @@ export function replyOf(data: unknown, isJournal: boolean): Reply {
 /** Builds an error response. The error text is the reason phrase and, with a newline appended, the message. */
 export function errorReplyOf({ status, message, errors }: PveHttpError): Reply {
   const type = 'application/json;charset=UTF-8'
-  // The response for an unreachable peer has no body, and the one for a failed login has no message.
+  // As in Proxmox, the response has no body if the target node is unreachable, and no message if the login failed.
   if (status === 595) return { status, phrase: message, body: '', type }
   const body = status === 401 ? { data: null } : { data: null, message: `${message}\n`, ...(errors ? { errors } : {}) }
   return { status, phrase: message, body: JSON.stringify(body), type }
@@ -89,7 +89,7 @@ function toReasonPhrase(text: string): string {
   return text.replace(/[^\x20-\x7e]/g, ' ').slice(0, 300)
 }
 
-/** Sends the malformed response that a fault calls for. */
+/** Sends a malformed response for the given injected fault. */
 export function sendMalformed(response: ServerResponse, kind: PveFaults['answers'], reply: Reply): void {
   const json = { 'Content-Type': 'application/json;charset=UTF-8' }
   if (kind === 'html') {

@@ -15,11 +15,11 @@ const sensorOf = (index: number) => `sensor.outlet_${index}_power`
  */
 export class HomeAssistantServer extends HttpSwitchServer {
   /**
-   * A `polling` integration reads the device only on `update_entity`. A `push` integration receives its reports, but
-   * never notices that it has gone offline.
+   * A `polling` integration reads the device only on `update_entity`. A `push` integration receives updates from the
+   * device, but never notices if it goes offline.
    */
   integration: 'polling' | 'push' = 'polling'
-  /** Some integrations list a plug as a light. */
+  /** The entity domain. Some Home Assistant integrations expose a smart plug as a light. */
   domain: 'switch' | 'light' = 'switch'
   isAssumed = false
   isAdministrator = true

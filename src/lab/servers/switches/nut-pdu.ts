@@ -75,7 +75,8 @@ export class NutPduServer extends SwitchServer {
     return 'OK'
   }
 
-  // This and the following methods implement the NUT driver, so they can also be used behind a real upsd.
+  // Returns the supported instant commands. This method and the following ones emulate the NUT driver, so they can also
+  // be used behind a real upsd.
 
   commands(): string[] {
     const own = this.site.strip.outlets.map(({ index }) => `outlet.${index + 1}`)

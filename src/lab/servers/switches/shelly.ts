@@ -10,9 +10,9 @@ const NOT_FOUND = { status: 404, body: 'Not Found' }
 abstract class ShellyServer extends HttpSwitchServer {
   /** The app's "auto off" setting. Every ON command starts a timer of this length. */
   autoOffSeconds: number | undefined
-  /** The setting for the state after a power loss. Undefined restores the last one. */
+  /** The configured relay state after a power loss. If it is undefined, the previous state is restored. */
   initialState: string | undefined
-  /** The protection that has tripped, named as in Gen 2. */
+  /** The safety cutoff that has tripped, using the error names of Shelly Gen 2 devices. */
   error: 'overtemp' | 'overpower' | undefined
 
   settings(password: object): Record<string, unknown> {
@@ -35,7 +35,7 @@ abstract class ShellyServer extends HttpSwitchServer {
 const timerSeconds = ({ timer }: Outlet) => (timer === undefined || timer.fired ? undefined : timer.delayMs / 1000)
 
 export class ShellyGen1Server extends ShellyServer {
-  /** A Shelly 1 has no meter, but still lists one. */
+  /** Whether the device has a power meter. A Shelly 1 has none, but its status still includes a meter entry. */
   hasMeter = true
 
   protected answer({ url, headers }: SwitchRequest): SwitchAnswer {

@@ -9,12 +9,12 @@ import { Listener, type ListenerMode } from '../listener.ts'
 export type Login = { readonly username: string; readonly password: string }
 
 /**
- * The device's access to the lab. `catchUp` runs the events that are due, and `changed` updates the sockets to match
- * the simulated world.
+ * The lab services that an emulated device uses. `catchUp` runs the events that are due, and `changed` updates the
+ * sockets to match the simulation.
  */
 export type SwitchEnvironment = { readonly world: World; readonly strip: Strip; catchUp(): void; changed(): void }
 
-/** A fault that affects the next `count` switching commands. Delays are in milliseconds of lab time. */
+/** A fault that affects the next `count` switching commands. Delays are in milliseconds of simulated time. */
 export type SwitchFault = { readonly count: number } & (
   | { readonly kind: 'ack-without-applying' }
   | { readonly kind: 'lose-answer' }
@@ -26,10 +26,15 @@ export type SwitchFault = { readonly count: number } & (
 export abstract class SwitchServer {
   /** The required credentials, or undefined if authentication is disabled. */
   login: Login | undefined
-  /** Simulates an outage of the hub in front of the device. Call `follow` after changing it. */
+  /**
+   * Simulates an outage of the hub, such as Home Assistant, through which the device is controlled. The listener must
+   * be updated after this changes.
+   */
   isHubDown = false
   protected readonly site: SwitchEnvironment
-  /** Whether this is a hub, which keeps responding while its device is offline. */
+  /**
+   * Whether this server is a hub, such as Home Assistant, which keeps responding while the device behind it is offline.
+   */
   protected readonly isHub: boolean = false
   #listener!: Listener
   #scheduledFault: SwitchFault | undefined
@@ -41,8 +46,8 @@ export abstract class SwitchServer {
   }
 
   /**
-   * Returns the device's configuration section, without `name`. `secret` refers to the password, and `index` selects
-   * one of a hub's switches.
+   * Returns the watchdog configuration for this device, without `name`. `secret` is a reference to the password, and
+   * `index` selects one of a hub's switches.
    */
   abstract settings(secret: object, index?: number): Record<string, unknown>
 
@@ -123,7 +128,7 @@ export type SwitchRequest = {
   readonly body: string
 }
 
-/** A body that is not a string is sent as JSON. */
+/** The HTTP response of an emulated device. A body that is not a string is sent as JSON. */
 export type SwitchAnswer = {
   readonly status?: number
   readonly headers?: Readonly<Record<string, string>>

@@ -3,14 +3,20 @@ import { HttpSwitchServer, type SwitchAnswer, type SwitchRequest } from './switc
 
 /** Emulates Tasmota, based on the source of its command handlers. The Referer check is enabled. */
 export class TasmotaServer extends HttpSwitchServer {
-  /** Old firmware has no `TimedPower`, reports its relays as a number, and refuses a login with status 200. */
+  /**
+   * Whether to emulate old firmware, which has no `TimedPower`, reports its relays as a number, and rejects a login
+   * with HTTP 200.
+   */
   isOld = false
   /** Whether all relays share one meter, as they do on most strips. */
   sharesMeter = false
   stateText = { on: 'ON', off: 'OFF' }
-  /** OpenBeken supports only some commands, and returns `{}` for the others. */
+  /**
+   * Whether to emulate the OpenBeken firmware, which supports only some Tasmota commands and returns `{}` for the
+   * others.
+   */
   isOpenBeken = false
-  /** The value 4 turns the relays on and makes them ignore all commands. */
+  /** Tasmota's PowerOnState setting. The value 4 turns the relays on and makes them ignore all commands. */
   powerOnState = 3
   /** A bit mask of the relays that ignore commands. */
   powerLock = 0

@@ -5,7 +5,10 @@ import { appendJournal, syncJournal } from './journal.ts'
 import type { Cluster, Node } from './types.ts'
 import { findNode } from './view.ts'
 
-/** The manager processes the command in its next round, and the LRM follows in its own next round. */
+/**
+ * The time that a node takes to leave maintenance mode. The HA manager processes the command in its next round, and the
+ * node's LRM does so one round later.
+ */
 const LRM_LEAVES_MAINTENANCE_MS = 20_000
 
 type OnNode = Extract<ClusterAction, { host: string }>
@@ -24,7 +27,7 @@ export function actOnNode(world: World, action: OnNode): ActResult {
       return setOneWayPartition(cluster, node, action.from, action.kind === 'partition-from')
     case 'node-maintenance':
     case 'node-maintenance-end':
-      // ha-manager only queues the command, so it succeeds even if the manager ignores it.
+      // The ha-manager tool only queues the command, so it succeeds even if the HA manager then ignores it.
       if (action.kind === 'node-maintenance' && cluster.ha.armed !== 'armed') {
         return actionDone(`HA is disarmed, and ignores the maintenance command for ${node.name}`)
       }
@@ -49,7 +52,7 @@ export function actOnNode(world: World, action: OnNode): ActResult {
 }
 
 function partition(cluster: Cluster, node: Node, cut: boolean): ActResult {
-  // The empty name stands for the QDevice, whose link is affected too.
+  // The empty string represents the QDevice, whose link is affected too.
   for (const other of ['', ...cluster.nodes.map(({ name }) => name)]) {
     if (other === node.name) continue
     for (const link of [`${other}>${node.name}`, `${node.name}>${other}`]) setLink(cluster, link, cut)

@@ -8,7 +8,7 @@ type OnLinks =
   | ({ readonly kind: 'qdevice-down' | 'qdevice-up' } & InCluster)
 
 type OnGuest =
-  /** Stops or starts a guest. A stop stands for a crashed process or a shutdown from inside the guest. */
+  /** Stops or starts a guest. Stopping simulates a crashed process or a shutdown from inside the guest. */
   | { readonly kind: 'guest-stop' | 'guest-start'; readonly guest: string }
   /** The guest's kernel hangs, while Proxmox still reports it as running. */
   | { readonly kind: 'guest-hang'; readonly guest: string }
@@ -20,7 +20,7 @@ type OnGuest =
 
 type OnData =
   | { readonly kind: 'storage-full' | 'storage-freed'; readonly storage: string }
-  /** Backs up all guests now, with failure or success. Later backups have the same outcome. */
+  /** Runs a backup of all guests that either fails or succeeds. Later backups have the same outcome. */
   | ({ readonly kind: 'backup-fail' | 'backup-ok' } & InCluster)
   /** Starts a backup of one guest, which locks it until the backup ends. */
   | { readonly kind: 'backup-start'; readonly guest: string; readonly forMs?: number }
@@ -36,7 +36,7 @@ type OnNode =
       /** A newly installed kernel, which makes the node require a reboot. */
       readonly kernel?: string
     }
-  /** Stops watchdog-mux. If it has a client, the machine is reset. */
+  /** Stops watchdog-mux. If an HA daemon is connected to it, the watchdog device resets the machine. */
   | { readonly kind: 'stop-watchdog-mux'; readonly host: string }
   /**
    * Stops or starts the node's corosync-qdevice. Without it, the node loses the QDevice's vote and the API returns

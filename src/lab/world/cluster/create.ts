@@ -11,7 +11,10 @@ const DAY_MS = 86_400_000
 const GIB = 1024 ** 3
 const KERNEL = '6.14.11-4-pve'
 
-/** Builds a long-running cluster on the world's hosts. Throws a `RangeError` if the spec is inconsistent. */
+/**
+ * Builds a cluster on the simulated hosts, as if it had already been running for a long time. Throws a `RangeError` if
+ * the spec is inconsistent.
+ */
 export function createCluster(world: World, spec: ClusterSpec): Cluster {
   const hosts = world.hosts.filter(({ cluster }) => cluster === spec.name)
   const nodeSpecs = spec.nodes ?? hosts.map(({ name }) => ({ host: name }))

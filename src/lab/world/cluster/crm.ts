@@ -8,7 +8,7 @@ import type { Cluster, Guest, Node, NodeState, Service, ServiceState } from './t
 
 export const CRM_ROUND_MS = 10_000
 export const FENCE_DELAY_MS = 60_000
-/** The time after which the manager lock expires if the master did not release it. */
+/** The time after which the HA manager lock expires if the master node did not release it. */
 export const MANAGER_LOCK_MS = 120_000
 
 /**
@@ -97,7 +97,7 @@ function updateService(world: World, cluster: Cluster, master: Node, service: Se
     if (world.nowMs < doneMs) return stepAt(world, cluster, doneMs)
     const target = service.state === 'migrate' ? migrationTarget(cluster, service) : leastLoadedNode(cluster)
     if (target === undefined) {
-      // Without a target, a migration is abandoned, whereas a recovery keeps waiting for a node.
+      // If no target node is available, a migration is abandoned, whereas a recovery keeps waiting for one.
       if (service.state === 'migrate') endMigration(world, cluster, master, service, guest)
       return
     }
@@ -126,9 +126,9 @@ function updateService(world: World, cluster: Cluster, master: Node, service: Se
 }
 
 /**
- * Starts a migration on request, away from a node in maintenance, or back to it afterwards. The manager does this in
- * its next round and does not check memory. It retries a failed migration forever (`next_state_started` in
- * PVE/HA/Manager.pm of pve-ha-manager 5.2.0).
+ * Starts a migration that a user requested, or one that moves a service off a node in maintenance or back afterwards.
+ * The HA manager does this in its next round, does not check for free memory, and retries a failed migration forever
+ * (`next_state_started` in PVE/HA/Manager.pm of pve-ha-manager 5.2.0).
  */
 function beginMigration(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): void {
   const isDrained = cluster.ha.nodeStates[service.node] === 'maintenance'
@@ -151,8 +151,8 @@ function beginMigration(world: World, cluster: Cluster, master: Node, service: S
 }
 
 /**
- * Applies a change of the requested state, including to or from `ignored`, in the manager's next round. Returns whether
- * there is such a change.
+ * Applies a change to a service's requested state, including to or from `ignored`, in the HA manager's next round.
+ * Returns whether there is such a change.
  */
 function applyRequestedState(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): boolean {
   const { requested, state } = service

@@ -9,8 +9,8 @@ import type { BootEnd, Cluster, Node } from './types.ts'
 /** The minimum time between the start of a node's kernel and the start of its daemons. */
 const MIN_BOOT_MS = 10_000
 /**
- * The time from the start of a clean shutdown until the node leaves the cluster, capped at three quarters of the
- * shutdown.
+ * The time from the start of a clean shutdown until the node leaves the cluster. It is capped at three quarters of the
+ * total shutdown time.
  */
 const GUESTS_STOP_MS = 15_000
 
@@ -82,7 +82,7 @@ function markRunning(world: World, node: Node): void {
   for (const peer of Object.values(node.peers)) Object.assign(peer, { heard: false, member: false })
 }
 
-/** Stops a node that hangs. Its guests freeze with it, and nothing is written to the journal. */
+/** Marks a hung node as not running. Its guests freeze with it, and nothing is written to the journal. */
 function stopResponding(world: World, node: Node, state: 'hung' | 'wedged'): void {
   node.stopping = undefined
   if (!node.running) return

@@ -10,7 +10,7 @@ export const AUTOSTART_MS = 10_000
 const AUTOSTART_SPACING_MS = 5_000
 export const START_MS = 5_000
 
-/** Starts the guests that are due to start because of onboot, HA or a request. */
+/** Starts the guests that are due to start, whether because of their `onboot` option, HA or an API request. */
 export function stepGuests(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) autostart(world, cluster, node)
   for (const guest of cluster.guests) {
@@ -21,7 +21,10 @@ export function stepGuests(world: World, cluster: Cluster): void {
   }
 }
 
-/** Starts the onboot guests in `startup` order, once per boot and only with quorum. HA guests are left to HA. */
+/**
+ * Starts the guests that have `onboot` set, in `startup` order. This happens once per boot and only with quorum.
+ * HA-managed guests are skipped.
+ */
 function autostart(world: World, cluster: Cluster, node: Node): void {
   if (!canRunGuests(node) || !node.quorate || node.autostarted === node.bootCount) return
   const atMs = Math.max(node.bootedMs, node.quorumSinceMs) + AUTOSTART_MS
@@ -54,7 +57,7 @@ function orderOf(guest: Guest): number {
   return order === undefined ? Number.MAX_SAFE_INTEGER : Number(order)
 }
 
-/** Reports whether HA manages a guest. It manages none while it is disarmed with `ignore`. */
+/** Reports whether HA manages a guest. No guest is managed while HA is disarmed in `ignore` mode. */
 export function isHaManaged(cluster: Cluster, guest: Guest): boolean {
   if (cluster.ha.mode === 'ignore') return false
   return cluster.ha.services.some((service) => service.guest === guest.id && service.requested !== 'ignored')

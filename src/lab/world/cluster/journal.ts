@@ -4,7 +4,8 @@ import type { Boot, Cluster, Node } from './types.ts'
 const MAX_LINES = 600
 const MAX_BOOTS = 6
 /**
- * Journal lines younger than this are lost in a power cut unless they were synced. Half a minute is the observed loss.
+ * Journal lines newer than this are lost in a power cut unless they were synced to disk. The value is based on observed
+ * losses.
  */
 const UNSYNCED_MS = 30_000
 

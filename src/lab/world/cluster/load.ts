@@ -3,7 +3,10 @@ import { hash } from './journal.ts'
 const DAY_S = 86_400
 const MINUTE_S = 60
 
-/** Returns a deterministic load between 0 and 1 at a second of virtual time, as a daily wave with some noise. */
+/**
+ * Returns a deterministic load between 0 and 1 for the given time in seconds. The load follows a daily sine wave with
+ * some noise.
+ */
 export function loadAt(name: string, atS: number): number {
   const wave = Math.sin((2 * Math.PI * atS) / DAY_S + (hash(name) % 628) / 100)
   const noise = (hash(`${name}@${Math.floor(atS / MINUTE_S)}`) % 1000) / 1000

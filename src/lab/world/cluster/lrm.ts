@@ -5,23 +5,26 @@ import { LEAVE_MS } from './membership.ts'
 import { stepAt } from './touch.ts'
 import type { Cluster, LrmState, Node } from './types.ts'
 
-/** The interval of the LRM's loop, and the idle time after which it releases its lock and its watchdog. */
+/**
+ * The loop interval of the local resource manager (LRM), and the idle time after which it releases its lock and its
+ * watchdog.
+ */
 export const LRM_ROUND_MS = 5_000
 export const LRM_IDLE_MS = 600_000
-/** The agent lock expires this long after it was last renewed. */
+/** A node's HA agent lock expires this long after it was last renewed. */
 export const AGENT_LOCK_MS = 120_000
 /**
- * The times after the last feed at which watchdog-mux warns, expires the client and exits, and at which the device
- * resets the machine. They were observed with version 5.2.
+ * These delays are measured from the last watchdog update. watchdog-mux logs a warning, expires its client and exits,
+ * and then the watchdog device resets the machine. They were observed with pve-ha-manager 5.2.
  */
 export const MUX_WARNS_MS = 50_000
 export const MUX_EXPIRES_MS = 60_000
 export const MUX_EXITS_MS = 61_000
 export const DEVICE_RESETS_MS = 71_000
-/** The device resets the machine this long after watchdog-mux stops feeding it. */
+/** The watchdog device resets the machine this long after watchdog-mux stops feeding it. */
 export const MUX_STOPPED_RESETS_MS = 10_000
 
-/** Simulates each node's LRM and its watchdog, including a reset. */
+/** Simulates each node's local resource manager (LRM) and its watchdog, which may reset the node. */
 export function stepLrms(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) {
     if (node.running) updateLrmState(world, cluster, node)
@@ -48,7 +51,7 @@ function updateLrmState(world: World, cluster: Cluster, node: Node): void {
 function whileActive(world: World, cluster: Cluster, node: Node): void {
   const { lrm } = node
   if (!node.quorate) {
-    // The LRM last fed the watchdog when the link failed, which is before corosync noticed.
+    // The last watchdog update is dated to the link failure, which happened before corosync detected it.
     lrm.starvedSinceMs ??= node.quorumSinceMs - LEAVE_MS
     lrm.lockMs = lrm.starvedSinceMs
     const lostMs = node.quorumSinceMs + LRM_ROUND_MS
@@ -116,12 +119,15 @@ function hasServices(cluster: Cluster, node: Node): boolean {
   return cluster.ha.services.some((service) => service.node === node.name && !rests.includes(service.state))
 }
 
-/** Reports whether an active LRM has to stay active, which it does for any service that the manager has not dropped. */
+/** Reports whether the node has any HA service that is not ignored, which keeps an active LRM from going idle. */
 function hasConfigured(cluster: Cluster, node: Node): boolean {
   return cluster.ha.services.some((service) => service.node === node.name && service.state !== 'ignored')
 }
 
-/** Advances the countdown of an unfed watchdog. Each step is logged once, and the last step resets the node. */
+/**
+ * Advances the countdown of a watchdog that is no longer being fed. Each step is logged once, and the last step resets
+ * the node.
+ */
 function stepWatchdog(world: World, cluster: Cluster, node: Node): void {
   const { lrm, host } = node
   // softdog runs inside the kernel, so it cannot reset a machine whose kernel has hung.
@@ -145,7 +151,7 @@ function logFence(world: World, cluster: Cluster, node: Node, word: number): voi
   const old = cluster.version !== '9.2'
   const client = old ? 'client' : `client (PID ${LRM_PID})`
   const mux = (text: string) => appendJournal(world, cluster, node, 'watchdog-mux', text)
-  // Before version 9 there is no warning, and these lines are not synced to disk.
+  // Before Proxmox VE 9, watchdog-mux logs no warning, and its log lines are not synced to disk.
   if (word === 1 && !old) mux(`${client} watchdog is about to expire`)
   if (word === 2) mux(`${client} watchdog expired - disable watchdog updates`)
   if (word === 3) {

@@ -31,7 +31,8 @@ export function membersOf(cluster: Cluster, node: Node): readonly Node[] {
 
 /**
  * Updates each node's view of the membership. If a link is cut in one direction, only the node that receives nothing
- * drops its peer. Real corosync does this for a few seconds, and it is the harder case for a guard.
+ * drops its peer. Real corosync behaves like this for a few seconds, and it is the harder case for the watchdog's
+ * safety checks.
  */
 export function updateMembership(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) {

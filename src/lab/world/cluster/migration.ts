@@ -31,7 +31,10 @@ export function migrationErrorOf(world: World, cluster: Cluster, guest: Guest, t
   return guest.migrationFails ? 'online migrate failure - unable to detect remote migration address' : undefined
 }
 
-/** The status of a failed migration never names its cause. Only the log does (PVE/AbstractMigrate.pm). */
+/**
+ * Sets the exit status of a migration task. As in Proxmox, the cause of a failure appears only in the task log
+ * (PVE/AbstractMigrate.pm).
+ */
 function endMigration(task: Task, trouble: string | undefined): void {
   task.status = 'OK'
   if (trouble === undefined) return

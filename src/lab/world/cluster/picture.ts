@@ -4,7 +4,7 @@ import type { Cluster, ClusterFsSnapshot, LrmView, Node, NodeState } from './typ
 /** The approximate interval at which the HA daemons write their timestamps to the cluster file system. */
 const STAMP_MS = 5_000
 
-/** Returns the timestamp of a node's LRM as a quorate node would read it. */
+/** Returns the last status timestamp of a node's LRM, as seen by a node that has quorum. */
 export function lrmStampMs(world: World, node: Node): number {
   return node.running && node.quorate ? latest(world, node.id * 1_100) : node.lrm.stampMs
 }

@@ -21,7 +21,10 @@ export function neededVotes(cluster: Cluster): number {
   return Math.floor(expectedVotes(cluster) / 2) + 1
 }
 
-/** Returns the votes that this node counts, including the QDevice's if it votes for this node. */
+/**
+ * Returns the number of votes present from this node's point of view, including the QDevice's votes if it supports this
+ * node's partition.
+ */
 export function presentVotes(cluster: Cluster, node: Node): number {
   const votes = membersOf(cluster, node).reduce((sum, member) => sum + member.votes, 0)
   return votes + (hasQdeviceVote(cluster, node) ? qdeviceVotes(cluster) : 0)
@@ -90,8 +93,8 @@ function logQuorum(world: World, cluster: Cluster, node: Node): void {
 }
 
 /**
- * Logs the loss of the manager lock as pve-ha-manager 5.2 does. The manager also closes its watchdog, so this causes no
- * reset.
+ * Logs the loss of the HA manager lock as pve-ha-manager 5.2 does. The HA manager also closes its watchdog, so the node
+ * is not reset.
  */
 function logManagerLost(world: World, cluster: Cluster, node: Node): void {
   const crm = (text: string) => appendJournal(world, cluster, node, 'pve-ha-crm', text)

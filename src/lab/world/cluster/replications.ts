@@ -2,7 +2,8 @@ import type { World } from '../types.ts'
 import type { Cluster, Replication } from './types.ts'
 
 /**
- * Updates the health of each job. A job is healthy while its source is running, has quorum and can reach its target.
+ * Updates the health of each replication job. A job is healthy while its source node is running, has quorum and can
+ * reach the target node.
  */
 export function updateReplications(world: World, cluster: Cluster): void {
   for (const job of cluster.replications) {

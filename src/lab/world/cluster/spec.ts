@@ -27,7 +27,10 @@ export type GuestSpec = {
   readonly storage?: string
   /** Whether the guest has a PCI device (VM) or a bind mount (container), which prevents migration. */
   readonly passthrough?: boolean
-  /** The only nodes on which HA may run the guest. This is a strict rule, or a restricted group before version 9. */
+  /**
+   * The only nodes on which HA may run the guest. The API reports them as a strict node affinity rule, or as a
+   * restricted group before Proxmox VE 9.
+   */
   readonly haNodes?: readonly string[]
   /** The requested HA state, or undefined if HA does not manage the guest. */
   readonly ha?: 'started' | 'stopped' | 'ignored' | 'disabled'

@@ -11,7 +11,10 @@ import { updateReplications } from './replications.ts'
 import { stepTasks } from './tasks.ts'
 import type { Cluster } from './types.ts'
 
-/** One change can trigger another, so a step takes several rounds. No real chain comes close to this limit. */
+/**
+ * One change can trigger another, so a simulation step repeats until the cluster is stable. This limit exists only to
+ * catch endless loops.
+ */
 const MAX_ROUNDS = 40
 
 /**

@@ -2,12 +2,12 @@ import { enqueue } from '../queue.ts'
 import type { World } from '../types.ts'
 import type { Cluster } from './types.ts'
 
-/** Schedules an immediate step of every cluster. Call this after a host or a link has changed. */
+/** Schedules an immediate simulation step for every cluster. Call this after a host or a network link has changed. */
 export function scheduleClusterSteps(world: World): void {
   for (const cluster of world.clusters) stepAt(world, cluster, world.nowMs)
 }
 
-/** Schedules a step of the cluster at `atMs`, unless an earlier one is already scheduled. */
+/** Schedules a simulation step for the cluster at `atMs`, unless an earlier one is already scheduled. */
 export function stepAt(world: World, cluster: Cluster, atMs: number): void {
   if (cluster.nextMs !== undefined && cluster.nextMs <= atMs) return
   cluster.nextMs = atMs

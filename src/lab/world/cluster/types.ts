@@ -3,12 +3,17 @@ import type { BackupJobSpec, BackupSpec, ProxmoxVersion, ReplicationSpec } from 
 
 /** One node's view of another node. */
 export type Peer = {
-  /** Whether the peer's messages currently arrive. */
+  /** Whether this node currently receives corosync messages from the peer. */
   heard: boolean
   heardSinceMs: number
-  /** Whether the peer counts as a member. This lags a few seconds behind the arrival of its messages. */
+  /**
+   * Whether the peer counts as a cluster member. This changes a few seconds after its messages start or stop arriving.
+   */
   member: boolean
-  /** When the peer was dropped, and the guests that it ran at that time, which the node keeps reporting. */
+  /**
+   * When the peer left the cluster, and which guests it was running then. This node keeps reporting those guests as
+   * running.
+   */
   lostMs: number
   ranWhenLost: readonly string[]
 }
@@ -21,7 +26,7 @@ export type Lrm = {
   /** The mode that the LRM last wrote, which remains visible while it is not running. */
   mode: LrmMode
   sinceMs: number
-  /** When the LRM began waiting to become active, or waiting to become idle. */
+  /** When the LRM began waiting to become active or idle. */
   waitsSinceMs: number | undefined
   /** The LRM's last timestamp in the cluster file system. It keeps advancing while the LRM runs with quorum. */
   stampMs: number
@@ -29,7 +34,7 @@ export type Lrm = {
   lockMs: number
   /** When the LRM stopped feeding watchdog-mux while still being its client. */
   starvedSinceMs: number | undefined
-  /** The number of steps of the reset countdown that have already happened. */
+  /** The number of steps that have elapsed in the countdown to a watchdog reset. */
   fenceWords: number
 }
 
@@ -66,7 +71,10 @@ export type ClusterFsSnapshot = {
 export type LrmView = { readonly state: LrmState; readonly mode: LrmMode; readonly stampMs: number }
 
 export type Node = {
-  /** Whether qmeventd runs with `-v`, as the node package configures it. */
+  /**
+   * Whether qmeventd runs with `-v` and therefore logs QEMU events, as it does when the watchdog's node package is
+   * installed.
+   */
   logsQemuEvents?: boolean
   readonly name: string
   readonly id: number
@@ -78,7 +86,7 @@ export type Node = {
   readonly host: Host
   /** Whether corosync and the Proxmox daemons are running. */
   running: boolean
-  /** The host's state and epoch as of the last cluster step. */
+  /** The host's state and state change counter as of the last simulation step. */
   hostState: HostState
   hostEpoch: number
   bootedMs: number
@@ -95,10 +103,10 @@ export type Node = {
   readonly boots: Boot[]
   bootCount: number
   lineCount: number
-  /** The number of the last boot for which the onboot guests were started. */
+  /** The number of the most recent boot in which the guests with `onboot` were started. */
   autostarted: number
   maintenance: boolean
-  /** Until this time, the LRM still reports maintenance mode although it has been turned off. */
+  /** The LRM keeps reporting maintenance mode until this time, even though the mode has been disabled. */
   leavesMaintenanceMs?: number
   clockSkewMs: number
   wakeAddress?: string
@@ -106,7 +114,7 @@ export type Node = {
   runningKernel: string
   newestKernel: string
   readonly certificateUntilMs: number
-  /** How often its own watchdog has reset it. */
+  /** The number of times that the node's own watchdog has reset it. */
   selfFences?: number
   /** Whether watchdog-mux has been stopped, so that the watchdog device is no longer fed. */
   muxStopped: boolean
@@ -170,9 +178,9 @@ export type ServiceView = {
 export type Service = { -readonly [K in keyof ServiceView]: ServiceView[K] } & {
   sinceMs: number
   target: string | undefined
-  /** The target node of a migration that is in the manager's command queue. */
+  /** The target node of a migration that is waiting in the HA manager's command queue. */
   askedTo?: string
-  /** The node that the service left for maintenance, and to which it will return. */
+  /** The node that the service left when that node entered maintenance mode. The service returns there afterwards. */
   maintenanceNode?: string
 }
 
@@ -180,7 +188,7 @@ export type NodeState = 'online' | 'unknown' | 'fence' | 'maintenance'
 export type Ha = {
   readonly services: Service[]
   master: string | undefined
-  /** When the manager lock was last renewed. This is meaningful only while the master is unhealthy. */
+  /** When the HA manager lock was last renewed. This is meaningful only while the master node is unhealthy. */
   masterStampMs: number
   masterHealthy: boolean
   /** Whether the master released its lock, so that the next master need not wait for it to expire. */
@@ -193,7 +201,7 @@ export type Ha = {
 }
 
 export type Storage = {
-  /** The nodes on which the storage is not mounted, with the time at which each lost it. */
+  /** The nodes on which the storage is not mounted, each with the time at which it was unmounted. */
   unmountedOn?: Record<string, number>
   readonly name: string
   readonly type: string
@@ -222,7 +230,7 @@ export type Task = {
   readonly lines: string[]
 }
 
-/** A replication job. Its runs are computed from how long it has been healthy. */
+/** A replication job. Its run history is derived from how long it has been healthy or failing. */
 export type Replication = ReplicationSpec & {
   readonly guest: string
   readonly everyMs: number
@@ -256,11 +264,11 @@ export type Cluster = {
   readonly ha: Ha
   backupsFail: boolean
   readonly keepsJournals: boolean
-  /** The time of the next scheduled step. */
+  /** The time of the next scheduled simulation step. */
   nextMs: number | undefined
-  /** Set when the current round changes something, so that another round runs. */
+  /** Set when a pass of the simulation step changes something, so that another pass runs. */
   changed: boolean
-  /** The sequence number of the ring that corosync formed last. */
+  /** The sequence number of the most recent corosync ring. */
   ring: number
 }
 

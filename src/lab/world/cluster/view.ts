@@ -4,12 +4,12 @@ import { lrmsOf, masterStampMs } from './picture.ts'
 import { neededVotes, presentVotes } from './quorum.ts'
 import type { Cluster, Guest, LrmView, Node, NodeState, ServiceView } from './types.ts'
 
-/** pmxcfs drops a node's report of its guests once the report is older than this. */
+/** pmxcfs discards the guest statuses that a node reported once they are older than this. */
 export const STATUS_KEPT_MS = 300_000
 
 export type GuestView = {
   readonly guest: Guest
-  /** The node on which the viewer believes the guest to be. */
+  /** The guest's node according to the observing node, which may be out of date. */
   readonly node: string
   readonly status: 'running' | 'stopped' | 'unknown'
   /** When the status was last received. This is the current time if the guest's node is still reachable. */
@@ -48,7 +48,7 @@ export function guestSeenBy(world: World, viewer: Node, guest: Guest): GuestView
   const node = viewer.picture?.guestNodes[guest.id] ?? guest.node
   const peer = node === viewer.name ? undefined : viewer.peers[node]
   if (node === viewer.name || peer?.member === true) {
-    // The guest may have moved to another node while the viewer was isolated.
+    // The guest may have moved to another node while the observing node was isolated.
     const runs = guest.running && guest.node === node
     return { guest, node, status: runs ? 'running' : 'stopped', asOfMs: world.nowMs }
   }

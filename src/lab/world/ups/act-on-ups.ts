@@ -41,7 +41,8 @@ export function actOnUps(world: World, ups: Ups, action: UpsAction): ActResult {
 }
 
 function switchInput(world: World, ups: Ups, on: boolean): ActResult {
-  // Update the battery charge first, because the time until now counts under the old conditions.
+  // Update the battery charge first, so that the elapsed time is accounted for at the previous charge or discharge
+  // rate.
   updateCharge(world, ups)
   ups.inputOn = on
   if (hasMains(world, ups)) ups.output = true
@@ -84,7 +85,7 @@ function command(world: World, ups: Ups, name: UpsCommand): ActResult {
   }
 }
 
-/** Turns the output off on command. The battery keeps its charge. */
+/** Turns off the UPS output in response to a command. The battery keeps its charge. */
 function turnLoadOff(world: World, ups: Ups): void {
   updateCharge(world, ups)
   const kept = ups.chargeWattMs

@@ -2,8 +2,8 @@ import type { Strip } from '../../../world/index.ts'
 import { type AddressedOutlet, isObject, type RequestContext } from '../reply.ts'
 
 /**
- * Returns the outlet that a request addresses. Like hardware 2.0, it uses only the first child ID and ignores the rest
- * without an error.
+ * Returns the outlet that a request addresses. Like an HS300 with hardware 2.0, it uses only the first child ID and
+ * silently ignores the rest.
  */
 export function childOf(bench: Pick<RequestContext, 'strip' | 'violate'>, context: unknown): AddressedOutlet {
   const ids = isObject(context) ? context.child_ids : undefined

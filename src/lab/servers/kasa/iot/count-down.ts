@@ -10,8 +10,8 @@ import {
 } from '../reply.ts'
 
 /**
- * Handles the countdown timers, which run in lab time. Each outlet has room for one rule, and a rule that has fired
- * still occupies it.
+ * Handles requests for countdown timers, which run in simulated time. Each outlet can store one rule, and a rule that
+ * has fired remains until it is deleted.
  */
 export function answerCountDown(
   bench: RequestContext,

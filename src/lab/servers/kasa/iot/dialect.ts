@@ -12,7 +12,7 @@ import { answerCountDown } from './count-down.ts'
 import { answerMeter } from './emeter.ts'
 import { answerSystem } from './system.ts'
 
-/** The JSON dialect of the HS300, based on the requests and responses of real devices. */
+/** The JSON protocol of the HS300, based on the requests and responses of real devices. */
 export const iotDialect: Dialect = {
   answer: answerRequest,
   error: errorFor,

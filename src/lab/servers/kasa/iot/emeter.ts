@@ -4,7 +4,8 @@ import { type AddressedOutlet, NO_ENTRY, NO_MEMBER, type Reply, type RequestCont
 const VOLTS = 120
 
 /**
- * Returns the meter reading of one outlet. Newer firmware reports milli-units, and older firmware floats without units.
+ * Returns the meter reading of one outlet. Newer firmware reports integers in milli-units, and older firmware reports
+ * floats without units.
  */
 export function answerMeter(
   bench: RequestContext,
@@ -13,7 +14,7 @@ export function answerMeter(
   named: AddressedOutlet,
 ): Reply {
   if (method !== 'get_realtime') return NO_MEMBER
-  // A recording of an HS300 shows that it reports its first outlet if the request names none.
+  // A real HS300 reports its first outlet if the request does not specify one, as a recorded response shows.
   const child = named === 'none' ? (bench.strip.outlets[0] ?? 'unknown') : named
   if (child === 'unknown') return NO_ENTRY
   const { watts, totalWattHours } = readOutlet(bench.world, child)

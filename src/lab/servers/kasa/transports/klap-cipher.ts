@@ -44,7 +44,7 @@ export function sessionKeys(local: Buffer, remote: Buffer, auth: Buffer): Sessio
   }
 }
 
-/** Sequence numbers are signed 32-bit and wrap. */
+/** Returns the next sequence number. Sequence numbers are signed 32-bit integers that wrap around. */
 export function nextSequence(sequence: number): number {
   return sequence === INT32_MAX ? INT32_MIN : sequence + 1
 }

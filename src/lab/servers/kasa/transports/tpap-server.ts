@@ -14,8 +14,8 @@ type Session = { readonly stok: string; readonly key: Buffer; readonly nonce: Bu
 const decoded = (value: unknown) => Buffer.from(String(value), 'base64')
 
 /**
- * Implements TPAP as owners describe it in python-kasa's pull request 1592. It has one session at a time, and its
- * lockout never expires.
+ * Implements TPAP as device owners describe it in python-kasa's pull request 1592. It supports one session at a time,
+ * and a lockout after failed logins never expires.
  */
 export class TpapServer {
   failedLogins = 0
