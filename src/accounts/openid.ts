@@ -51,7 +51,7 @@ export class OpenId {
           pkceCodeVerifier: derive(attempt, 'verifier'),
         }),
       )
-      // The library requires an ID token whenever a nonce is expected.
+      // The claims are always present, because openid-client requires an ID token whenever a nonce is expected.
       const id = tokens.claims() as client.IDToken
       // Many providers put only the subject in the ID token and serve the other claims from the userinfo endpoint.
       const isComplete = settings.groupsClaim in id && 'preferred_username' in id

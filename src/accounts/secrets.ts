@@ -18,8 +18,8 @@ export function constantTimeEquals(shown: string, wanted: string): boolean {
 }
 
 /**
- * These parameters use 32 MiB while hashing. glibc returns a block of that size to the system but would keep a smaller
- * one.
+ * With these parameters scrypt uses 32 MiB. glibc returns a block of that size to the operating system afterwards, but
+ * would keep a smaller one.
  */
 const SCRYPT_COST = { N: 2 ** 15, r: 8, p: 3 }
 const SCHEME = `scrypt:${SCRYPT_COST.N}:${SCRYPT_COST.r}:${SCRYPT_COST.p}`

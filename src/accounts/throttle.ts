@@ -7,7 +7,10 @@ export const FAILURES_BEFORE_DELAY = 5
 export const MAX_WAIT_MS = 60_000
 export const MAX_QUEUED_LOGINS = 16
 export const FORGET_AFTER_MS = 15 * 60_000
-/** This pause limits the total rate of guesses, and with it the CPU usage and the number of tracked addresses. */
+/**
+ * Pausing after each failed login limits the total rate of password guesses, and with it the CPU usage and the number
+ * of tracked addresses.
+ */
 export const PAUSE_AFTER_FAILURE_MS = 500
 
 /**
@@ -38,7 +41,8 @@ export class LoginThrottle {
     this.#sources.delete(source)
     this.#sources.set(source, record)
     if (!(await this.#checkSerially(check))) return failure('unauthorized', 'The name or the password is wrong.')
-    // Earlier failures are kept. Otherwise a viewer could reset the count between guesses at an operator's password.
+    // A successful login does not clear earlier failures. Otherwise a viewer could reset the count between guesses at
+    // an operator's password.
     record.failures -= 1
     return { ok: true }
   }

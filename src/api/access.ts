@@ -5,27 +5,34 @@ export type SocketRoute = {
 }[RouteName]
 
 export type PortRule = {
-  /** Requests from this machine count as `viewer`, unless `http.read` is `login` or `http.url` names another host. */
+  /**
+   * The required role. Requests from this machine count as `viewer`, unless `http.read` is `login` or `http.url` names
+   * another host.
+   */
   readonly needs: 'viewer' | 'operator' | 'socket'
-  /** Describes the request in the audit event that names the caller. It is set if the body has no `by` field. */
+  /**
+   * A description of the request, used in the audit event that records the caller. It is set for routes whose body has
+   * no `by` field.
+   */
   readonly asks?: string
 }
 
 /**
- * The role that each route of the socket requires on the HTTP port. A new route does not compile until it is listed
+ * The role required to call each Unix socket route over the HTTP port. A new route does not compile until it is listed
  * here.
  */
 export const PORT_RULES: Readonly<Record<SocketRoute, PortRule>> = {
-  // A backup writes a file to any path that the caller chooses.
+  // These routes are socket-only, because a backup writes a file to any path that the caller chooses.
   backup: { needs: 'socket' },
   export: { needs: 'socket' },
-  // The limited number of streams is reserved for the command line. The page has its own stream.
+  // Event streams are limited in number, so they are reserved for the command line. The web page has its own stream.
   stream: { needs: 'socket' },
-  // Ansible runs on the same machine as the watchdog.
+  // The patching routes are socket-only, because Ansible runs on the same machine as the watchdog.
   inventory: { needs: 'socket' },
   reportPatching: { needs: 'socket' },
   restorePoint: { needs: 'socket' },
-  // These routes contact nodes or return lines of their journals, which a wall display does not need.
+  // These routes need the viewer role, because they contact nodes or return journal lines. A wall display does not use
+  // them.
   audit: { needs: 'viewer' },
   reboots: { needs: 'viewer' },
   nodeWatchdog: { needs: 'viewer' },

@@ -110,8 +110,8 @@ const nodeWatchdogStatus = nodeWatchdogWork.extend({
 export type NodeWatchdogStatusResponse = z.infer<typeof nodeWatchdogStatus>
 
 /**
- * The routes for the audit and for node watchdogs. They reveal weak points of the site, so they are not part of the
- * public read-only API.
+ * The routes for the audit and for node watchdogs. They reveal weak points of the installation, so they are not part of
+ * the public read-only API.
  */
 export const AUDIT_ROUTES = {
   audit: {

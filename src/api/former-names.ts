@@ -8,8 +8,8 @@ const POWER_FIELDS = { operations: 'plans', requests: 'claims' }
 const EVENT_LIST_FIELDS = { 'events[].operation': 'intent' }
 
 /**
- * The JSON fields that were released under another name. The key is the route that returns them, or the command that
- * prints them without a running watchdog. Schemas, views and screens use only the current names.
+ * The JSON fields that had a different name in an earlier release. The key is the route that returns them, or the
+ * offline command that prints them. All other code uses only the current names.
  */
 export const FORMER_FIELDS: Readonly<Record<string, FormerNames>> = {
   status: {

@@ -72,7 +72,7 @@ export type HookRoute = {
   readonly answer: z.ZodType
 }
 
-/** The hooks that the HTTP port accepts with a token, as the OpenAPI document describes them. */
+/** The OpenAPI descriptions of the webhooks, which are served on the HTTP port and require a token. */
 export const HOOKS = {
   alertmanager: {
     method: 'POST',

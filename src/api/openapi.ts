@@ -17,7 +17,9 @@ import { future, past } from './values.ts'
 
 type Schema = z.core.JSONSchema.JSONSchema
 
-/** The schemas that have a name under `components`. All others are written out where they are used. */
+/**
+ * The schemas that are listed under `components` in the OpenAPI document. All others are inlined where they are used.
+ */
 const COMPONENT_SCHEMAS: Readonly<Record<string, z.ZodType>> = {
   Host: host,
   Probe: probe,
@@ -194,7 +196,7 @@ const ACCESS = {
 function routeOperation(name: string, route: Route, schema: Schema): OpenApiOperation {
   const { on, says, query, body, stream, noWith } = route
   const needs = on === 'socket' ? PORT_RULES[name as SocketRoute].needs : on
-  // OpenAPI 3.1 cannot describe the items of a stream. `itemSchema` is the name that 3.2 gives them.
+  // OpenAPI 3.1 cannot describe the items of a stream, so this extension mirrors `itemSchema` from OpenAPI 3.2.
   const content = stream ? { 'text/event-stream': { 'x-itemSchema': schema } } : json(schema)
   return {
     operationId: name,
@@ -245,7 +247,8 @@ function responseSchemas(answers: readonly z.ZodType[]) {
     uri: (id) => schemaRef(id).$ref,
     override: ({ jsonSchema }) => {
       dropNoise(jsonSchema)
-      // Responses may gain fields, and they carry former names.
+      // Additional properties are allowed, because responses may gain fields and also include renamed fields under
+      // their old names.
       if (jsonSchema.additionalProperties === false) delete jsonSchema.additionalProperties
     },
   })
@@ -253,7 +256,8 @@ function responseSchemas(answers: readonly z.ZodType[]) {
     components: Object.fromEntries(
       Object.keys(COMPONENT_SCHEMAS).map((name) => [name, withoutSchemaId(schemas[name] as Schema)]),
     ),
-    // As the item of a list, a response schema becomes a reference if it has a name, and is inlined otherwise.
+    // Each response schema was wrapped in an array, so that zod emits a reference for a named schema and inlines any
+    // other.
     ofAnswer: (answer: z.ZodType) => schemas[answers.indexOf(answer)]?.items as Schema,
   }
 }
@@ -262,7 +266,9 @@ function withoutSchemaId({ $schema, $id, ...schema }: Schema): Schema {
   return schema
 }
 
-/** Removes what zod adds to every integer and time: the safe range, and a pattern that repeats the format. */
+/**
+ * Removes the redundant constraints that zod adds: the safe range of every integer, and the pattern of every date-time.
+ */
 function dropNoise(schema: Schema): void {
   if (schema.minimum === Number.MIN_SAFE_INTEGER) delete schema.minimum
   if (schema.maximum === Number.MAX_SAFE_INTEGER) delete schema.maximum

@@ -13,41 +13,41 @@ import type { UpsUnit } from './ups.ts'
  */
 export const PAGE_PATHS = {
   /**
-   * A GET returns an `Update` with the full overview, or with the changes since `?after=VERSION`. The page polls this
+   * Returns an `OverviewUpdate` with the full overview, or with the changes since `?after=VERSION`. The page polls this
    * route.
    */
   overview: '/api/v1/page/overview',
   /**
-   * A GET returns server-sent events whose `data` is an `Update`. The first is sent immediately. The route also accepts
-   * `?after=VERSION`.
+   * Streams server-sent events whose `data` is an `OverviewUpdate`. The first is sent immediately. The route also
+   * accepts `?after=VERSION`.
    */
   stream: '/api/v1/page/stream',
-  /** A GET returns a `HostHistory`. */
+  /** Returns the recent measurements of a host as a `HostHistory`. */
   history: '/api/v1/page/hosts/:host/history',
-  /** A GET returns a `PowerPlan`. This may take seconds on a large site. */
+  /** Returns the power failure forecast as a `PowerPlan`. This may take seconds on a large site. */
   plan: '/api/v1/page/plan',
-  /** A POST of an `Action` returns its `Preview`. It changes nothing, but requires the operator role. */
+  /** Accepts an `Action` by POST and returns its `Preview`. It changes nothing, but requires the operator role. */
   preview: '/api/v1/page/preview',
 } as const
 
 /** A stream sends an update at least this often, so a longer gap means a lost connection or a buffering proxy. */
 export const HEARTBEAT_MS = 2_000
 
-/** Unix milliseconds on the watchdog's clock. Compare it with `Update.now`, never with the browser's clock. */
+/** Unix milliseconds on the watchdog's clock. Compare it with `OverviewUpdate.now`, never with the browser's clock. */
 export type Moment = number
 
-/** The tone `unknown` is used for states that are neither good nor bad, or not known yet. */
+/** The status level that selects a display colour. `unknown` is used for states that are neutral or not known yet. */
 export type Tone = 'ok' | 'unknown' | 'warning' | 'critical'
 
-/** A sentence for display. If `due` is set, the page adds a countdown (see `withDue` in words/format.ts). */
+/** A sentence for display. If `due` is set, the page appends a countdown to that time. */
 export type Sentence = { readonly sentence: string; readonly due?: Moment }
 export type StatusMessage = { readonly tone: Tone; readonly sentence: string }
 
 /** The parts of the overview that are sent in full whenever they change. */
 export type Sections = {
   /**
-   * The state of the instances, or null if this one runs alone. `leaderUrl` is the page of the leader, if another
-   * instance leads.
+   * The state of the redundant watchdog instances, or null if there is only one. `leaderUrl` links to the leader's page
+   * if this instance is not the leader.
    */
   readonly pair: { readonly instances: readonly StatusMessage[]; readonly leaderUrl?: string } | null
   /**
@@ -61,7 +61,7 @@ export type Sections = {
   readonly mode: {
     readonly state: 'armed' | 'paused' | 'dry-run'
     readonly sentence: string
-    /** True if `resume` for `*` would end a pause or a forced dry-run. */
+    /** True if resuming all hosts would end a pause or a forced dry-run. */
     readonly resumable: boolean
   }
   readonly watchdog: {
@@ -100,7 +100,7 @@ export type Sections = {
   readonly silences: readonly SilenceRow[]
   /** The number of firing alerts. The `alerts` table may list fewer. */
   readonly firing: number
-  /** The most recent events, newest first. When they change, the page fetches open details again. */
+  /** The most recent events, newest first. When they change, the page refetches the details that it is showing. */
   readonly events: readonly Event[]
 }
 
@@ -139,7 +139,7 @@ export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'maxCycles'
   readonly remarks: readonly string[]
   /** The watchdog's next step for this host. It is missing if the host is healthy. */
   readonly next?: Sentence
-  /** The name of this host as a Proxmox node of `cluster`. It is used for graphs, reboots and the node watchdog. */
+  /** The host's Proxmox node name, which is used to look up graphs, reboots and the node watchdog. */
   readonly node?: string
 }
 
@@ -148,7 +148,9 @@ export type DeviceRow = StatusMessage & {
   readonly id: string
   readonly driver: string
   readonly model?: string
-  /** True if the device is not the one that was pinned, so that `accept-device` applies. */
+  /**
+   * True if the device's identity differs from the one recorded on first use. The user must then run `accept-device`.
+   */
   readonly replaced: boolean
   /** True if the device is not responding. Its outlets then show their last known state. */
   readonly stale: boolean
@@ -157,7 +159,7 @@ export type DeviceRow = StatusMessage & {
 }
 
 export type OutletRow = Pick<Outlet, 'outlet' | 'host' | 'state' | 'watts' | 'overLimit' | 'protected'> & {
-  /** The target that a `switch` order uses for this outlet. */
+  /** The name by which a `switch` order addresses this outlet. */
   readonly target: string
   readonly label?: string
   /** The notes about this outlet, or an empty string if there are none. */
@@ -294,8 +296,8 @@ export type PowerPlan = {
   readonly title: string
   readonly risks: readonly StatusMessage[]
   /**
-   * The expected steps. `afterMs` counts from now, and `supposed` marks an assumed outside event rather than an action
-   * of the plan.
+   * The expected steps. `afterMs` is relative to now, and `supposed` marks an assumed external event rather than an
+   * action of the plan.
    */
   readonly timeline: readonly { readonly afterMs: number; readonly sentence: string; readonly supposed: boolean }[]
   readonly hosts: readonly {
@@ -323,7 +325,10 @@ export type UpdateAction =
   | { readonly order: 'resume-update'; readonly now?: boolean }
   | { readonly order: 'abort-update'; readonly force?: boolean }
 
-/** An action that a user can take. Actions other than orders have the fields of their route's path and body. */
+/**
+ * An action that a user can take on the page. Its fields are the path parameters and the body of the API route that
+ * carries it out.
+ */
 export type Action =
   | WithoutCaller<OrderRequest>
   | UpdateAction
@@ -351,16 +356,15 @@ export type Action =
 export type Preview = {
   /** The effects that the action will have. */
   readonly will: readonly string[]
-  /** The warnings from the guards. The user may proceed in spite of them. */
+  /** The warnings from the safety checks. The user may proceed in spite of them. */
   readonly against: readonly string[]
   /** The reason why the action would be refused right now. */
   readonly refused?: { readonly code: string; readonly sentence: string }
   /** The name that the user must type first, because the action cuts power or disables a safety mechanism. */
   readonly typeToConfirm?: string
   /**
-   * An opaque digest of the action's targets and of the guards that object. The page previews again just before
-   * sending. If the digest differs, a reload or another user has changed what was confirmed, and the page shows the new
-   * preview instead.
+   * An opaque digest of the action's targets and warnings. The page requests a new preview just before sending the
+   * action. If the digest has changed, it shows the new preview instead of sending.
    */
   readonly basis: string
   /** The POST request that carries out the action. The server adds `by`. */

@@ -41,8 +41,8 @@ const ups = z
   })
 
 /**
- * The schema of an exported situation. It checks the overall structure and every number used to compute times, but
- * trusts the rows because the program wrote them. Omitted collections are empty.
+ * The schema of an exported state snapshot. It checks the overall structure and every number used to compute times, but
+ * trusts the rows because the program wrote them. Omitted collections default to empty.
  */
 const situation = z.looseObject({
   format: z.literal(SITUATION_FORMAT),
@@ -77,7 +77,7 @@ const situation = z.looseObject({
   }),
 })
 
-/** Validates parsed JSON as a situation. On failure it returns messages that name the invalid fields. */
+/** Validates parsed JSON as an exported state snapshot. On failure it returns messages that name the invalid fields. */
 export function parseSituation(
   json: unknown,
 ):

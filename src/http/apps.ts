@@ -86,8 +86,8 @@ function addReadRoutes(app: Hono, daemon: Daemon): void {
 }
 
 /**
- * Returns the recent events, or none if the history cannot be read. The status is needed most in that case, so it must
- * not fail too.
+ * Returns the recent events, or an empty list if the history cannot be read, so that the status still works while the
+ * store is broken.
  */
 async function recentEvents(daemon: Daemon) {
   try {
@@ -133,14 +133,15 @@ export function socketApp(parts: AppOptions & { readonly closing: AbortSignal })
 }
 
 /**
- * Restricts changes to replicated rows that bypass the core. Only the leader makes them, and it responds after etcd has
- * stored them.
+ * Restricts the routes that write replicated state directly to the leader instance. The leader responds only after etcd
+ * has stored the change.
  */
 function addLeaderOnly(app: Hono, pair: PairControl): void {
   for (const name of ['silence', 'endSilence', 'disarmNodeWatchdog', 'armNodeWatchdog'] as const) {
     const { path, noWith } = ROUTES[name]
     app.post(path, async (context, next) => {
-      // A detached instance sends its own notifications, so it also manages its own silences.
+      // An instance that has lost its connection to etcd sends its own notifications, so it also manages its own
+      // silences.
       if ((name === 'silence' || name === 'endSilence') && pair.status().role === 'detached') return next()
       const sentence = pair.refusal()
       if (sentence !== undefined) return context.json({ ok: false, code: 'not-leader', sentence }, noWith)

@@ -37,7 +37,7 @@ export class Connections {
   readonly #nowMs: () => number
   /** The time at which each idle connection started waiting for a request, oldest first. */
   readonly #idle = new Map<Socket, number>()
-  /** The time at which each busy connection started waiting for its response, oldest first. */
+  /** The time at which the request on each busy connection arrived, oldest first. */
   readonly #busy = { reads: new Map<Socket, number>(), brings: new Map<Socket, number>() }
   /** All open connections, with the responses in flight on each. */
   readonly #open = new Map<Socket, Set<ServerResponse>>()

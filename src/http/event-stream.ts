@@ -48,7 +48,7 @@ export function eventStreamApp(daemon: Daemon, closing: AbortSignal, onFault?: (
 }
 
 async function pump(tail: EventTail, query: Query, out: Writable): Promise<void> {
-  // This is sent immediately, so that the client knows that it will miss no event from now on.
+  // This comment line is sent immediately, so that the client knows that its subscription is active.
   out.write(': following\n\n')
   for await (const next of tail) {
     if (!matches(next, query)) continue
@@ -74,9 +74,8 @@ const MAX_WAITING = 1000
 const MAX_SEEN_KEYS = 2000
 
 /**
- * Yields new events, or those after a given ID, in order and once each. A reported event only triggers a read of the
- * history, which has the IDs. If the history lacks it because the store cannot be written, the reported event itself is
- * yielded.
+ * Yields new events, or those after a given ID, in order and without duplicates. Events are read back from the history,
+ * which assigns their IDs. If an event could not be stored, it is yielded without an ID.
  */
 class EventTail implements AsyncIterable<StreamedEvent> {
   readonly #daemon: Daemon

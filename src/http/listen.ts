@@ -153,7 +153,8 @@ export async function listenSocket(app: Hono, path: string, onNotice?: (sentence
   }
   const inTheWay = await removeStaleSocket(path)
   if (inTheWay !== undefined) return inTheWay
-  // Orders and event streams may take any amount of time.
+  // Connections on the control socket are never closed as stalled, because commands and event streams may run for a
+  // long time.
   const server = serverOf(app, { onNotice, kindOf: () => 'takes-its-time' })
   const error = await listening(server, () => bind(server, path))
   if (error !== undefined) return socketFailure(path, error)

@@ -24,8 +24,8 @@ export type HttpOptions = {
   readonly tls?: TlsFiles
   readonly access: Access
   /**
-   * Returns the gate that authorizes hook requests on the port. It is called for each request. Without it, all hooks
-   * are disabled.
+   * Returns the current webhook credentials and limits. It is called for each request. If it is not set, all hooks are
+   * disabled.
    */
   readonly hooks?: () => WebhookAuth
   /** Called with each internal error that became a 500. */
@@ -38,8 +38,8 @@ export type ListenResult<Value> = Result<Value, CodedFailure<ListenFailureCode>>
 
 export type Http = {
   /**
-   * The socket and the port fail independently, because a port in use must not stop the watchdog from monitoring or
-   * taking orders.
+   * The result of listening on the Unix socket. It is separate from the TCP result, because a port conflict must not
+   * stop the watchdog from monitoring or accepting commands.
    */
   readonly socket: ListenResult<{ readonly path: string }>
   tcp(): ListenResult<{ readonly port: number }>

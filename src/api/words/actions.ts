@@ -3,7 +3,7 @@ import type { Host } from '../status.ts'
 import { durationText } from './format.ts'
 import { outletName, watts } from './power.ts'
 
-/** The change of power that a user is asked to confirm. */
+/** The power action that a user is asked to confirm. */
 
 type SwitchGoal = 'on' | 'off' | 'cycle' | 'verify'
 type SwitchDurations = { readonly untilMs?: number | 'release'; readonly holdMs?: number }

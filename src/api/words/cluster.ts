@@ -3,8 +3,8 @@ import type { Cluster, GuestsBrief, Ha, Quorum } from '../cluster.ts'
 import { count } from './format.ts'
 
 /**
- * Highlights good or bad news within a sentence. A terminal colours the text, and the page derives its tone from the
- * colour.
+ * Highlights part of a sentence. The command line prints it in the given colour, and the web page derives a status
+ * level from the colour.
  */
 export type Paint = (colour: 'green' | 'yellow' | 'red', text: string) => string
 
@@ -39,8 +39,8 @@ export function isHaUnused({ armed, services }: Ha): boolean {
 }
 
 /**
- * Describes HA. Failed services are omitted if the list of problems already has them, which an older watchdog does not
- * provide.
+ * Describes the HA state of a cluster. Failed services are omitted if the list of problems already shows them. Older
+ * watchdog versions do not send that list.
  */
 export function describeHa({ armed, master, services }: Ha, troublesListed: boolean, paint: Paint): string {
   const isOnTop = (state: string) => troublesListed && (state === 'error' || state === 'fence')

@@ -4,7 +4,10 @@ import { outletName, outletRemarks, watts } from './power.ts'
 
 export const PROBE_RESULTS = { life: 'ok', silence: 'no reply', 'probe-broken': 'probe broken' } as const
 
-/** The guards that hold for every responding host. For a healthy host they only restate that it is healthy. */
+/**
+ * The guards that block a power cycle of any responding host. They are hidden for a healthy host, because they add no
+ * information.
+ */
 const HEALTHY_HOST_GUARDS = new Set(['host-alive', 'peers-see-it', 'evidence-missing'])
 
 export function failedRounds({ failures, failureThreshold, lastLife }: HostReport['host']): string[] {
@@ -48,7 +51,9 @@ export function isHealthy({ verdict, failures }: HostReport['host']): boolean {
   return verdict === 'up' && failures === 0
 }
 
-/** Returns the guards that hold. Unless `all` is set, it omits those that hold for every healthy host. */
+/**
+ * Returns the guards that block a power cycle. Unless `all` is set, it omits those that apply to every healthy host.
+ */
 export function holdingGuards({ host, guards }: HostReport, all = false): HostReport['guards'] {
   return guards.filter(({ code, holds }) => holds && (all || !isHealthy(host) || !HEALTHY_HOST_GUARDS.has(code)))
 }

@@ -2,8 +2,8 @@ import type { NodeWatchdogStatusResponse } from '../audit.ts'
 import { formatTimeUntil } from './format.ts'
 
 /**
- * Lists the facts about a node's watchdog: which process holds it, which clients feed it, and what was requested for
- * it.
+ * Lists the facts about a node's watchdog: which process has the device open, which clients feed it, and any request to
+ * arm or disarm it.
  */
 export function nodeWatchdogFacts(status: NodeWatchdogStatusResponse): [name: string, words: string][] {
   const { inside, request, trouble } = status

@@ -36,7 +36,7 @@ export function monitoringProblems(status: Status): string[] {
   ]
 }
 
-/** Lists the warnings about a host. The next step is not included. */
+/** Lists the warnings about a host, such as a lockout or a suspect outlet mapping. */
 export function hostRemarks(host: Host): string[] {
   const healthy = host.verdict === 'up'
   const doubts = host.mapping.doubts ?? []

@@ -111,7 +111,10 @@ export function plannedTitle({ host, canary, runsWatchdog, packages, rebootReaso
   return `${name}: ${work.join(', ')}${rebootReasons.length === 0 ? ', no reboot' : ''}${takesMs > 0 ? `, about ${formatEstimate(takesMs)}` : ''}`
 }
 
-/** Describes what happens to the guests of a host, except for those that an objection already mentions. */
+/**
+ * Describes what the update does with each guest of a host. Guests that a blocking problem already mentions are
+ * skipped.
+ */
 export function plannedGuests({ guests, objections }: PlannedHost): string[] {
   return guests
     .map(({ sentence }) => sentence)

@@ -38,7 +38,7 @@ const HA_DESCRIPTIONS: Record<Exclude<ForecastCluster['ha'], 'nothing-managed'>,
 }
 
 /**
- * Describes the stage that leaves running nodes without quorum, and how HA is handled. The result is empty if neither
+ * Describes after which shutdown stage the cluster loses quorum, and how HA is handled. The result is empty if neither
  * applies.
  */
 export function clusterSentences({ ha, why, stages }: ForecastCluster): string[] {

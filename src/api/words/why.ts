@@ -12,7 +12,9 @@ export const SOURCES: Readonly<Record<RebootVerdictReport['lines'][number]['sour
   watchdog: 'the watchdog',
 }
 
-/** Returns the confidence of a verdict as a suffix. An unknown cause has no confidence. */
+/**
+ * Formats the confidence of a reboot verdict as a suffix, such as `, probable`. It is empty if the cause is unknown.
+ */
 export function confidenceSuffix({ cause, confidence }: RebootVerdictReport): string {
   return cause === 'abrupt-undetermined' || cause === 'cannot-tell' ? '' : `, ${confidence}`
 }

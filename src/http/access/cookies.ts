@@ -16,7 +16,9 @@ export class Cookies {
   readonly #instance: string
   readonly #isSecure: boolean
 
-  /** `pageUrl` is the address that the browser uses. Pass it if it is more reliable than the request's headers. */
+  /**
+   * `pageUrl` is the page's URL as the browser sees it. Pass it when it is more reliable than the request's headers.
+   */
   constructor(context: Context, access: Access, pageUrl = context.req.header('origin')) {
     const { url, port } = access.settings()
     this.#context = context

@@ -12,14 +12,14 @@ export type GuardedAppOptions = {
   readonly access: Access
   /** The app that serves the Unix socket. */
   readonly control: Hono
-  /** Aborts when the server closes. */
+  /** A signal that is aborted when the server closes. */
   readonly closing: AbortSignal
   readonly onFault?: (error: unknown) => void
 }
 
 /**
- * Builds the part of the port that depends on the caller's identity. If reading requires a login, requests for the
- * read-only API (`reading`) also pass through it.
+ * Builds the app for the HTTP routes that depend on the caller's identity. If reading requires a login, requests for
+ * the read-only API also pass through it.
  */
 export async function guardedApp(parts: GuardedAppOptions, reading: Hono): Promise<Hono> {
   const { daemon, access, control, onFault } = parts

@@ -38,7 +38,7 @@ export function addSession(app: Hono, gate: AuthContext): void {
     )
   })
   app.post(SESSION_ROUTES.login.path, async (context: Context) => {
-    // Another site cannot send this content type, so it cannot log a browser in to an account of its choice.
+    // A cross-site request cannot use this content type, so requiring it prevents login CSRF.
     if (!/^application\/json\s*(?:;|$)/i.test(context.req.header('content-type') ?? '')) {
       return errorResponse(context, 'bad-request', 'Send the login with Content-Type: application/json.')
     }
@@ -78,7 +78,7 @@ function sessionOf(context: Context, gate: AuthContext, session: string | undefi
 function addOpenId(app: Hono, { access, logins }: AuthContext): void {
   const backToLogin = (context: Context, problem: LoginProblem) => {
     new Cookies(context, access).set('problem', problem, ATTEMPT_MS)
-    // The redirect is relative, because http.url may be just as unreachable as the provider.
+    // The redirect is relative, because the address in http.url may be down along with the identity provider.
     return context.redirect(`${'../'.repeat(context.req.path.split('/').length - 2)}#/login`)
   }
   app.get(OPENID_START_PATH, async (context) => {

@@ -7,8 +7,8 @@ import { errorResponse, parse } from '../answers.ts'
 import { type AuthContext, checkCsrfToken, identifyVisitor, loginNeeded } from './visitor.ts'
 
 /**
- * Exposes the socket's routes on the port to authorized callers. Requests are forwarded to the socket's own app, so the
- * two cannot diverge.
+ * Exposes the Unix socket's routes on the HTTP port to authorized callers. Requests are forwarded to the socket's app,
+ * so the two cannot diverge.
  */
 export function addSocketRoutes(app: Hono, control: Hono, gate: AuthContext): void {
   const inspect = (context: Context) => {
@@ -16,8 +16,8 @@ export function addSocketRoutes(app: Hono, control: Hono, gate: AuthContext): vo
     return visitor.mayInspect ? control.fetch(context.req.raw, context.env) : loginNeeded(context, visitor)
   }
   const act = async (context: Context, route: Route, asks: string | undefined) => {
-    // Read the body before checking the login, because a login that ends during a slow upload must not count. A
-    // truncated body has no effect.
+    // Read the body before checking the login, so that a session that ends during a slow upload is rejected. A
+    // truncated body is rejected too.
     const text = await context.req.text().catch(() => undefined)
     const visitor = identifyVisitor(context, gate)
     const { identity, by } = visitor

@@ -6,7 +6,7 @@ import type { Access, AuthenticationResult, Credentials, Identity, Logins } from
 import { errorResponse } from '../answers.ts'
 import { Cookies } from './cookies.ts'
 
-/** The identity and permissions of the client behind a request on the port. */
+/** The identity and permissions of the client that sent an HTTP request. */
 export type Visitor = AuthenticationResult & {
   /** The name that events use for the client, such as `web:anna`. It is missing without a login. */
   readonly by?: string
@@ -20,7 +20,10 @@ export type Visitor = AuthenticationResult & {
 
 export type AuthContext = { readonly access: Access; readonly logins: Logins }
 
-/** Returns the visitor in a route of the page. These routes are reached only by visitors who may read. */
+/**
+ * Returns the client that the authentication middleware attached to a request for the page's API. The client is known
+ * to have read access.
+ */
 export function visitorOf(context: Context): Visitor {
   return context.env.visitor
 }
@@ -49,8 +52,8 @@ export function identifyVisitor(context: Context, gate: AuthContext, shown = cre
 }
 
 /**
- * Returns the `by` name of an identity, sanitized to fit its schema. The prefix distinguishes names from a provider
- * from local ones.
+ * Returns the caller name that events record for an identity, sanitized to fit its schema. The prefix distinguishes
+ * external accounts from local ones.
  */
 function callerNameOf({ name, via }: Identity): string {
   const plain = name.replace(/[^\w.@-]/gu, '_').slice(0, 48)

@@ -38,10 +38,11 @@ export function alertHook(source: Source, convert: Convert, { comesAgain }: { re
     admits: (gate, { authorization, token }) => gate.check?.(authorization, token),
     take: (taking) => takeAlerts(source, convert, comesAgain, taking),
     async lost({ alerting, call, nowMs, bytes }, why, isWhole) {
-      // A sender that retries will send a truncated request again.
+      // A truncated request is not reported if its sender will retry it.
       if (!isWhole && comesAgain) return
       const { text } = parseBody(bytes, call.form)
-      // A request that is rejected before its body is read may be repeated any number of times.
+      // A request that was rejected before its body was read may recur often, so its notice is rate-limited like that
+      // of a retry.
       const unread = { hook: source, why, text, comesAgain: comesAgain || bytes.length === 0 }
       await alerting.accept([unreadableRequestAlert(unread, call, nowMs)])
     },

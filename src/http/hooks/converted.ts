@@ -50,10 +50,7 @@ function stringifyValues(value: Fields): Labels {
 const MAX_LINK_LENGTH = 2048
 const LINK = /^https?:\/\/[^\s\p{Cc}]+$/iu
 
-/**
- * Returns the value if it is an HTTP or HTTPS URL. Otherwise it returns undefined, and the value is kept with the
- * unknown fields.
- */
+/** Returns the value if it is an HTTP or HTTPS URL, and undefined otherwise. */
 export function linkOf(value: unknown): string | undefined {
   return typeof value === 'string' && value.length <= MAX_LINK_LENGTH && LINK.test(value) ? value : undefined
 }

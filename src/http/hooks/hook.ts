@@ -11,7 +11,7 @@ export type HookCall = {
   /** The value of `?token=`. */
   readonly token: string | undefined
   readonly form: BodyEncoding
-  /** The address of the client, followed by its User-Agent header. */
+  /** The IP address of the client. */
   readonly from?: string | undefined
   readonly agent?: string | undefined
 }
@@ -24,18 +24,18 @@ export type HookContext = {
   readonly nowMs: number
   readonly call: HookCall
   readonly bytes: Buffer
-  /** This is set if the body was too large. `bytes` then holds only the part that fits. */
+  /** This is set if the body was too large. `bytes` then holds the truncated body. */
   readonly excess?: OversizedBody | undefined
 }
 
-/** An endpoint through which other programs submit data. */
+/** A webhook endpoint through which other programs submit alerts, heartbeats or relay queries. */
 export type Hook = {
   /** The value of the `hook` label in the metrics. */
   readonly label: string
   readonly methods: readonly string[]
   /** The error message for a disabled hook, which says what to configure. */
   readonly closed: string
-  /** The maximum size of the body. It defaults to the limit of the gate. */
+  /** The maximum size of the body in bytes. It defaults to `hooks.maxBodyBytes` from the configuration. */
   readonly maxBodyBytes?: number
   /** Reports whether the client is authorized. Returns undefined if the hook is disabled. */
   admits(gate: WebhookAuth, call: HookCall): boolean | undefined
@@ -47,7 +47,9 @@ export type Hook = {
   lost?(taking: HookContext, why: string, isWhole: boolean): Promise<void>
 }
 
-/** The result under which a hook request is counted. A partly accepted payload counts as both accepted and invalid. */
+/**
+ * The value of the `result` label in the hook metrics. A partly accepted payload counts as both accepted and invalid.
+ */
 export type HookResult = 'accepted' | 'unauthorized' | 'invalid' | 'too-large' | 'unavailable'
 
 export type HookReply = {
@@ -55,7 +57,9 @@ export type HookReply = {
   readonly body: unknown
   readonly headers?: Readonly<Record<string, string>>
   readonly counts: readonly HookResult[]
-  /** The reason for the rejection, if the client itself was rejected regardless of its payload. */
+  /**
+   * The message to log if the client was rejected before its payload was read, for example because of a wrong token.
+   */
   readonly refusesCaller?: string
 }
 

@@ -1,5 +1,5 @@
 const KIBIBYTE = 1024
-/** The limit for one string. It is higher than any limit that is applied later. */
+/** The maximum size of one JSON string. It is higher than the label and annotation limits that are applied later. */
 const MAX_TEXT_BYTES = 64 * KIBIBYTE
 /** The space reserved for the fields after a list, such as the labels that all its alerts share. */
 const MAX_REST_BYTES = 64 * KIBIBYTE
@@ -63,8 +63,8 @@ export class JsonTruncator {
   }
 
   /**
-   * Returns the bytes that fit. If the body was cut off inside a list, the list is closed before the incomplete
-   * element.
+   * Returns the truncated body. If the input ended inside a list, the incomplete element is dropped and the list is
+   * closed.
    */
   end(): Buffer {
     if (this.#listDepth > 0) {

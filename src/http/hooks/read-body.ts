@@ -3,15 +3,15 @@ import { createUnzip } from 'node:zlib'
 import { JsonTruncator } from './long-body.ts'
 
 /**
- * A request body. For `too-large`, `bytes` holds the part that fits. For `gone`, the client disconnected or timed out,
- * and `bytes` holds what had arrived.
+ * A request body. If `kind` is `too-large`, `bytes` holds the truncated body. If it is `gone`, the client disconnected
+ * or timed out, and `bytes` holds what had arrived.
  */
 export type Body = {
   readonly kind: 'whole' | 'too-large' | 'gone'
   readonly bytes: Buffer
   /** The total number of bytes that were read, including those that were dropped. */
   readonly size: number
-  /** The number of alerts that did not fit. It is missing if they cannot be counted. */
+  /** The number of alerts that were dropped because of the size limit. It is undefined if they cannot be counted. */
   readonly skipped?: number
 }
 

@@ -7,7 +7,8 @@ import { parseBody } from './parse-body.ts'
 const MAX_BODY_BYTES = 1024 * 1024
 
 /**
- * The hook that tells the other relay the delivery state of events, so that it can skip those that this one delivered.
+ * The endpoint that the peer alert relay queries for delivery states, so that it does not repeat notifications that
+ * this relay has already sent.
  */
 export const relayHook: Hook = {
   label: 'relay',

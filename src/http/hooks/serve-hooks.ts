@@ -21,7 +21,9 @@ import { relayHook } from './relay-hook.ts'
 
 export type HookServerOptions = {
   readonly daemon: Daemon
-  /** Returns the current gate. It is called for each request, so that a reload takes effect. */
+  /**
+   * Returns the current webhook credentials and limits. It is called for each request, so that a reload takes effect.
+   */
   readonly gate: () => WebhookAuth
   /** Called with an internal error that became a 500. */
   readonly onFault?: ((error: unknown) => void) | undefined

@@ -70,7 +70,8 @@ function redactSecrets(text: string, { authorization = '', token = '' }: HookCal
   const shown = authorization.replace(/^\w+ +/, '')
   const pair = /^basic /i.test(authorization) ? Buffer.from(shown, 'base64').toString('utf8') : ''
   const secrets = [shown, token, pair, pair.slice(pair.indexOf(':') + 1)].filter((secret) => secret !== '')
-  // The prefix is long enough for the excerpt that is shown, and short enough to scan without blocking.
+  // Only the start of the text is scanned. It is long enough for the excerpt that is shown, and short enough not to
+  // block the event loop.
   return withoutSecrets(text.slice(0, 8 * MAX_TEXT), secrets)
     .replace(KEY_BLOCK, '***')
     .replace(NAMED_SECRET, '$1***')

@@ -88,7 +88,7 @@ function collectGuests({ cluster, guests, backups, at }: ClusterModel, put: PutS
     if (running !== undefined && !template) {
       put('proxmox_watchdog_cluster_guest_running', { ...labels, name, node }, asNumber(running))
     }
-    // The age is omitted for a disabled job, because alert rules on it would fire forever.
+    // The backup age is omitted if the backup job is disabled, because alert rules on it would fire forever.
     if (lastGoodBackupS !== undefined && backupJob !== 'disabled') {
       put('proxmox_watchdog_cluster_backup_age_seconds', labels, Math.max(0, at.wallMs / 1000 - lastGoodBackupS))
     }
@@ -117,13 +117,13 @@ function collectReplication(model: ClusterModel, inHands: readonly string[], put
   const { cluster, replication, at } = model
   for (const job of replication) {
     const { id, fresh, failures, lastSyncS, idle } = job
-    // Idle jobs are omitted, because alert rules on them would fire forever.
+    // Replication jobs that are disabled or being removed are omitted, because alert rules on them would fire forever.
     if (idle !== undefined) continue
     const labels = { cluster, job: id }
     const isOnHold = whyNotReplicated(job, model, inHands) !== undefined
     put('proxmox_watchdog_cluster_replication_on_hold', labels, asNumber(isOnHold))
     if (fresh) put('proxmox_watchdog_cluster_replication_failures', labels, failures)
-    // The age keeps growing even while the job cannot be read.
+    // The age of the last sync is exported even from stale data, so that it keeps growing while the job cannot be read.
     if (lastSyncS > 0) {
       put('proxmox_watchdog_cluster_replication_age_seconds', labels, Math.max(0, at.wallMs / 1000 - lastSyncS))
     }
@@ -144,8 +144,8 @@ function collectCalls(
 }
 
 /**
- * Maps node alerts to the metrics that mirror them. These conditions come from journals and direct checks, so no
- * cluster view has them.
+ * Maps node alerts to the metrics that mirror them. The alerts are the only source, because the Proxmox API does not
+ * report these conditions.
  */
 const NODE_ALERT_METRICS = {
   PveGuestNotStarted: 'proxmox_watchdog_node_guests_not_started',

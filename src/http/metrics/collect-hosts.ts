@@ -44,7 +44,7 @@ export function collectProbes(state: State, stats: readonly ProbeStat[], put: Pu
   const clusters = new Map(state.policy.hosts.map((host) => [host.name, host.cluster]))
   for (const stat of stats) {
     const cluster = clusters.get(stat.target)
-    // A host that a reload removed may still have counters.
+    // Skip the statistics of hosts that were removed by a configuration reload.
     if (stat.of === 'host' && cluster !== undefined) collectProbe(stat, cluster, put)
   }
   for (const { name } of state.policy.references) {

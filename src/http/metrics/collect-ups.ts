@@ -131,7 +131,8 @@ export function nutText(state: State, now: At, control: UpsControl | undefined):
     for (const [name, text] of Object.entries(variables)) {
       const value = IDENTIFIER_VARIABLE.test(name) || text.trim() === '' ? Number.NaN : Number(text)
       const safe = name.replaceAll(/[.-]/g, '_')
-      // A duplicate sample would fail the whole scrape.
+      // Skip variables that are not numeric or whose metric name is invalid or already used, because one bad sample
+      // would fail the whole scrape.
       if (!Number.isFinite(value) || !/^\w+$/.test(safe) || seen.has(safe)) continue
       seen.add(safe)
       put(safe, `Value of the NUT variable ${name}.`, { ups: unit.name }, value)

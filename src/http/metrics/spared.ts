@@ -1,13 +1,13 @@
-/** A text that renders faster than this is not cached. */
+/** Output that renders faster than this is not cached. */
 const MIN_RENDER_MS = 20
-/** A text is cached for this many times as long as it took to render. */
+/** The cache lifetime, as a multiple of the render time. */
 const CACHE_FACTOR = 4
 /** The cache time is capped, because the process may have been suspended while it was rendering. */
 const MAX_CACHE_MS = 5_000
 
 /**
- * Caches the result of a slow `make`, so that frequent scrapes cannot starve the probe loop on the same thread. At most
- * a fifth of the time is spent rendering.
+ * Caches the result of a slow render function, so that frequent scrapes cannot starve the probe loop on the same
+ * thread. At most a fifth of the time is spent rendering.
  */
 export function cacheSlowRender(make: () => string, nowMs: () => number): () => string {
   let kept: string | undefined

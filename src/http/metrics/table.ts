@@ -7,7 +7,7 @@ export type Metric = {
   readonly help: string
   readonly labels: readonly string[]
   /**
-   * The name under which the metric was released. Its series are written under both names, so avoid this for per-host
+   * The name of the metric in an earlier release. Its series are exported under both names, so avoid this for per-host
    * metrics.
    */
   readonly formerly?: string

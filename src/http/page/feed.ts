@@ -8,8 +8,8 @@ export const MAX_PAGE_STREAMS = 100
 export const MAX_STALL_MS = 30_000
 export const REFRESH_INTERVAL_MS = 500
 /**
- * After each refresh, the feed waits this many times as long as the refresh took, so that probe rounds get the thread
- * on a site of any size.
+ * The pause after each refresh, as a multiple of the time that the refresh took. It keeps refreshes from starving the
+ * probe loop on a large site.
  */
 const IDLE_FACTOR = 4
 

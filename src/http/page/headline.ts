@@ -33,7 +33,7 @@ export function siteHeadlines(
   const stuck = status.operations.filter(({ barrier }) => barrier === 'stuck')
   const switching = lost === undefined ? status.operations : []
   const all: Headline[] = [
-    // These come first, because they make all the information below unreliable.
+    // An unhealthy or isolated watchdog is reported first, because it makes all other information unreliable.
     ...toned('critical', health.live ? [] : [`The watchdog is unhealthy. ${health.reasons.join(' ')}`]),
     ...toned('critical', isolationNotice(status)),
     ...toned(
@@ -127,8 +127,8 @@ export function headlineOf(
 }
 
 /**
- * The alerts that resolve later than the host state they describe. As a headline they would call a host down that is
- * already back.
+ * These alerts resolve some time after the host has recovered. Used as a headline, they could claim that a running host
+ * is down.
  */
 const LAGGING_ALERTS = ['ProxmoxHostDown', 'ProxmoxHostWedged', 'ProxmoxPowerCycle']
 

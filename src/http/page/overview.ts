@@ -23,8 +23,7 @@ import { patchingSection, updatesSection } from './updates.ts'
 /** The page lists at most this many of the newest alerts. The others are only counted. */
 export const MAX_PAGE_ALERTS = 200
 /**
- * How long the site overview is reused while the state is unchanged. Ages in sentences and staleness are accurate to
- * this interval.
+ * How long the overview is cached while the state is unchanged. Displayed ages and the stale flag can lag by this much.
  */
 const SITE_CACHE_MS = 5_000
 const STALE_INTERVALS = 3
@@ -78,7 +77,7 @@ function siteOf(daemon: Daemon, now: At) {
     ups: upsSection(state, now),
     updates: updatesSection(daemon, now),
     pair: pairSection(status),
-    // These requests are omitted, because a power failure has its own banner and an update has its own card.
+    // Requests made by the power failure plan or by an update are omitted, because the page shows those separately.
     requests: status.requests
       .filter(({ purpose }) => purpose !== 'ups' && purpose !== 'update')
       .flatMap((request) =>
@@ -142,7 +141,7 @@ const NO_ALERTING: AlertParts = {
 }
 
 /**
- * Returns the alerting part of the overview. It never throws, because the page is needed most when alerting is broken.
+ * Returns the alerting part of the overview. It never throws, so that the page still works while alerting is broken.
  */
 function alertingOf(daemon: Daemon, now: At): AlertParts {
   try {

@@ -22,8 +22,8 @@ import { mapDefined } from '../views/moments.ts'
 import { requestOf } from '../views/power.ts'
 
 /**
- * A preview without its request. `facts` is hashed into the basis, so it must not contain ages or readings, which
- * change constantly.
+ * The parts of a preview that depend on the action. `facts` is hashed to detect changes before confirmation, so it must
+ * not contain ages or readings, which change constantly.
  */
 export type PreviewDetails = Pick<Preview, 'will' | 'refused' | 'typeToConfirm'> & {
   readonly against?: readonly string[]
@@ -32,10 +32,7 @@ export type PreviewDetails = Pick<Preview, 'will' | 'refused' | 'typeToConfirm'>
 
 type Switch = Extract<Order, { order: 'switch' }>
 
-/**
- * Previews an order by running it through the core on a draft that is then discarded, so the preview matches the real
- * decision.
- */
+/** Previews an order by applying it to a throwaway copy of the state, so that the preview matches the real decision. */
 export function previewOrder(daemon: Daemon, order: Order): PreviewDetails {
   const sentence = daemon.pair?.refusal()
   if (sentence !== undefined) return { will: [], refused: { code: 'not-leader', sentence } }
@@ -68,8 +65,8 @@ export function previewOrder(daemon: Daemon, order: Order): PreviewDetails {
 }
 
 /**
- * Describes an order in the future tense. The core's response is in the past tense, which would be misleading before
- * the user confirms.
+ * Describes an order in the future tense. The real response is in the past tense, which would be misleading before the
+ * user confirms.
  */
 function describeEffect(order: Exclude<Order, Switch>): string | undefined {
   const whom = (target: string) => (target === '*' ? 'all hosts' : target)
@@ -92,7 +89,7 @@ function describeEffect(order: Exclude<Order, Switch>): string | undefined {
   }
 }
 
-/** Returns the reasons for the safety measure that the order would lift. */
+/** Returns the reasons for the lockout, mapping warning or forced dry-run that the order would clear. */
 function liftedSafeguards(order: Order, state: State): string[] {
   if (order.order === 'resume' && order.target === '*')
     return mapDefined(state.meta.meta?.forcedDryRun, (why) => [why]) ?? []
@@ -100,7 +97,10 @@ function liftedSafeguards(order: Order, state: State): string[] {
   return [record?.lockout, record?.mappingSuspect].flatMap((each) => each?.sentence ?? [])
 }
 
-/** Returns the failed hosts whose last guard the order removes. For them, the order leads directly to a power cycle. */
+/**
+ * Returns the failed hosts that would be power-cycled immediately, because the order removes the last guard that
+ * protects them.
+ */
 function hostsLosingLastGuard(before: State, after: State, now: At): string[] {
   const isHeld = (state: State, host: HostPolicy) =>
     refusalsFor(state, host, 'recovery', now, undefined, unresponsiveIn(state)).length > 0
@@ -127,7 +127,7 @@ function previewSwitch(order: Switch, look: ViewContext, refusal: string): Previ
   ]
   const hosts = fed.map((host) => hostOf(host, undefined, look))
   const wanted = order.verify === true ? 'verify' : order.goal
-  // If the outlet is a host's only power source, that host's off time applies.
+  // If the outlet is a host's only power source, the power stays off for the time configured for that host.
   const whole = own ?? fed.find(({ levels }) => levels[0]?.map(outletKey).join() === order.target)
   const holdMs = order.holdMs ?? whole?.offHoldMs ?? state.policy.offHoldMs
   const will = [

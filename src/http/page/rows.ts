@@ -162,7 +162,7 @@ function renderWithTone(words: (paint: Paint) => string): StatusMessage {
 
 function quorumOf(cluster: Cluster): StatusMessage {
   if (cluster.nodes.length === 0) return { tone: 'unknown', sentence: 'has not responded yet' }
-  // A single node can never survive a failure, so showing the margin would leave it red permanently.
+  // A single-node cluster can never survive a failure, so its quorum margin would always be shown as critical.
   if (cluster.nodes.length === 1 && cluster.trusted) return { tone: 'ok', sentence: 'is a single node' }
   return renderWithTone((paint) => describeClusterState(cluster, paint))
 }

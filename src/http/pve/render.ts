@@ -122,7 +122,7 @@ function writeNodes(nodes: readonly NodePart[], guestTypes: ReadonlyMap<number, 
       text.sample('pve_onboot_status', labelText({ id, node, type: id.split('/')[0] ?? '' }), onboot)
     }
   }
-  // Both the source and the target report a job, and the source's report wins.
+  // Both the source and the target node report each replication job. The source's report takes precedence.
   const jobs = new Map<string, Replication>()
   for (const { node, replication = [] } of nodes) {
     for (const job of replication) if (!jobs.has(job.id) || job.source === node) jobs.set(job.id, job)

@@ -80,7 +80,7 @@ export type Scope = {
   readonly qdevice?: QDevice
   /** The data that each requested node reports only for itself. */
   readonly nodes: readonly NodePart[]
-  /** The node views from which this scope was built. */
+  /** The per-node poll results from which this data was built. */
   readonly views: readonly NodeView[]
   readonly now: At
 }
@@ -96,7 +96,7 @@ type ClusterSnapshot = {
   readonly pollMs?: number | undefined
 }
 
-/** Returns the scope of a whole cluster: the trusted view, plus the node-local data of every node. */
+/** Returns the scrape data for a whole cluster: the cluster-wide data, plus the local data of every node. */
 function clusterScope(snapshot: ClusterSnapshot): Scope {
   const views = Object.values(snapshot.views.views)
   return {
@@ -108,8 +108,8 @@ function clusterScope(snapshot: ClusterSnapshot): Scope {
 }
 
 /**
- * Returns the scope of one node from its own view. Other nodes' views fill in what is missing, so that scraping a dead
- * node reports it as down.
+ * Returns the scrape data for one node. Data that it did not report is taken from the other nodes, so that scraping a
+ * dead node reports it as down.
  */
 function nodeScope(snapshot: ClusterSnapshot, view: NodeView | undefined): Scope {
   const all = Object.values(snapshot.views.views)
@@ -154,8 +154,8 @@ function newest<F extends Field>(snapshot: ClusterSnapshot, views: readonly Node
 }
 
 /**
- * Returns the QDevice status in these views. For a single node, the cluster's model shows whether it should have a
- * QDevice.
+ * Returns the QDevice status that the given nodes report. If they report no QDevice, the cluster model is checked for
+ * one that they should have.
  */
 function qdeviceOf(snapshot: ClusterSnapshot, views: readonly NodeView[]): QDevice | undefined {
   const read = views.flatMap((view) => freshSection(snapshot, view, 'qdevice') ?? [])

@@ -117,7 +117,10 @@ function changeResponse(context: Context, answer: AlertAnswer): Response {
   return context.json(answer, answer.ok ? 200 : ROUTES.acknowledge.noWith)
 }
 
-/** Returns why there is no channel to test, if that is so. A test of no channels would otherwise report success. */
+/**
+ * Returns an error message if there is no matching channel to test. Testing zero channels would otherwise report
+ * success.
+ */
 function missingChannelError(alerting: Alerting, channel: string | undefined): string | undefined {
   const channels = configuredChannels(alerting.status())
   if (channels.length === 0) return 'No channel is configured, so nobody can be notified.'

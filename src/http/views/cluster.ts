@@ -201,7 +201,7 @@ const critical = (sentence: string): Trouble => ({ severity: 'critical', sentenc
 const warning = (sentence: string): Trouble => ({ severity: 'warning', sentence })
 
 export const FULL_RATIO = 0.9
-/** A list names at most this many items and counts the rest. */
+/** The maximum number of names listed in a message. The rest are only counted. */
 const MAX_NAMED = 4
 
 /** Lists the problems of a cluster, with the most severe first. */
@@ -273,8 +273,8 @@ function nodeTroubles({ name, trusted, nodes }: Omit<Cluster, 'troubles'>): Trou
 }
 
 /**
- * Lists disagreements between views. An isolated node disagrees about every other member, so only its loss of quorum is
- * reported.
+ * Lists disagreements between the nodes about the cluster state. An isolated node disagrees about every other member,
+ * so only its loss of quorum is reported.
  */
 function viewTroubles({ agreement: { splitBrain, differences } }: ClusterModel): Trouble[] {
   const isCutOff = differences.some(({ about }) => about === 'quorum')

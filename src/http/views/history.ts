@@ -172,8 +172,8 @@ const MAX_CACHE_ENTRIES = 64
 const MAX_ASKED_AT_ONCE = 16
 
 /**
- * Protects Proxmox from the clients of the port. It caches identical queries for 15 seconds and limits the number of
- * queries in flight.
+ * Shields the Proxmox API from the watchdog's HTTP clients. It caches identical queries for 15 seconds and limits the
+ * number of queries in flight.
  */
 export class HistoryQueue {
   readonly #cache = new Map<string, CacheEntry>()
@@ -182,7 +182,7 @@ export class HistoryQueue {
   ask(watch: ClusterWatch, query: ProxmoxQuery, monoMs: number): Promise<Points> {
     const key = [watch.cluster, query.target, query.timeframe, query.cf].join('\n')
     const known = this.#cache.get(key)
-    // A reload replaces the watch with a new one of the same name, which invalidates the cache entry.
+    // A configuration reload replaces the cluster poller with a new object, which invalidates the cache entry.
     if (known?.watch === watch && monoMs - known.atMs < CACHE_MS) return known.points
     if (this.#inFlight >= MAX_ASKED_AT_ONCE) {
       const sentence = `${MAX_ASKED_AT_ONCE} history queries are in progress, which is the limit: try again in a moment.`

@@ -92,8 +92,8 @@ const targetsIn = derived(
 )
 
 /**
- * Reports whether a host is healthy with nothing pending. Such hosts are not explained, because evaluating every guard
- * against the whole cluster is too slow for thousands of hosts.
+ * Reports whether a host is healthy with nothing pending. The status omits the explanation for such hosts, because
+ * evaluating every guard is too slow for thousands of hosts.
  */
 export function isHealthy(host: string, { state }: ViewContext): boolean {
   const known = state.hostsNow[host]
@@ -110,7 +110,7 @@ function probeOf(host: string, probe: HostPolicy['channels'][number], look: View
   const stat = look.stats.get(statKey('host', host, probe.name))
   return {
     name: probe.name,
-    // The last reply may prove less than the probe can prove at best.
+    // Use what the last reply actually proved, because a probe may get a reply from the kernel only.
     proves: evidence?.says === 'life' ? evidence.proves : probe.proves,
     says: evidence?.says,
     detail: evidence?.detail,

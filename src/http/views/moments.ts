@@ -27,7 +27,9 @@ export function futureOf(due: At, now: At): Future {
   return { at: isoOf(due.wallMs), inMs: leftMs(due, now) }
 }
 
-/** Converts a time that has only a wall clock value, because it is exchanged with other machines. */
+/**
+ * Converts a past wall clock time for the API. Times that are exchanged with other machines have no monotonic value.
+ */
 export function wallPast(wallMs: number, now: At): Past {
   return { at: isoOf(wallMs), agoMs: Math.max(0, now.wallMs - wallMs) }
 }

@@ -35,7 +35,7 @@ function hostsByOutlet(state: State): Map<string, PoweredHost> {
   return feeding
 }
 
-/** Indexes the legs of the running power operations by `DEVICE/OUTLET`. */
+/** Indexes the per-outlet steps of the running power operations by `DEVICE/OUTLET`. */
 const legsIn = derived((operations: State['intents']) => {
   const legs = Object.values(operations).flatMap((operation: PowerOperation) =>
     operation.legs.map((leg: Leg) => ({ leg, owed: owesOn(operation, leg) })),
@@ -153,8 +153,8 @@ function armedTimer(leg: Leg): At | undefined {
 }
 
 /**
- * Returns the end of the off time. It counts from the OFF or from when this process first saw the hold, whichever ends
- * sooner.
+ * Returns when the outlets are due to be turned on again. The off time counts from the power-off or from when this
+ * process first saw the outlets off, whichever gives the earlier result.
  */
 function holdEnd(operation: PowerOperation, now: At): At | undefined {
   const ends = [operation.allOffAt, operation.holdSeenAt]

@@ -89,8 +89,8 @@ export function healthOf(daemon: Daemon): Health {
 }
 
 /**
- * Summarizes alerting, or returns undefined if that fails. The health report is needed most in that case, so it must
- * not fail too.
+ * Summarizes alerting, or returns undefined on an error, so that the health report still works while alerting is
+ * broken.
  */
 function alertingBrief(daemon: Daemon): Health['alerting'] {
   try {

@@ -62,8 +62,8 @@ function describeActivity(run: UpdateRun): string {
 }
 
 /**
- * Estimates the remaining time from the finished hosts. The canary is excluded, because its time includes the pause
- * after it.
+ * Estimates the remaining time from the finished hosts. The canary host is excluded, because its time includes the
+ * observation period after its update.
  */
 function leftMsOf({ hosts }: UpdateRun, canary: string | undefined, now: At): number | undefined {
   const times = hosts.flatMap((host) => (host.result === 'updated' && host.host !== canary ? (tookMs(host) ?? []) : []))

@@ -38,8 +38,8 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
 
   const send = async ({ path, body }: Preview['call']) => {
     setOutcome('sent')
-    // A browser may send a pending request again when its connection breaks. That must not happen minutes later, when
-    // the first power cycle is over and a second would be accepted.
+    // Switch orders use the short timeout, because a browser may resend a pending request when its connection breaks. A
+    // late resend could start a second power cycle.
     const timeoutMs = action.order === 'switch' ? undefined : SLOW_TIMEOUT_MS
     setOutcome(outcomeOf(await post<ActionResponse>(path, body, timeoutMs)))
   }

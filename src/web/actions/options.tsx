@@ -13,7 +13,10 @@ const DURATIONS: Options<number> = [
   [168 * HOUR_MS, '1 week'],
 ]
 const DELAYS: Options<number> = [5, 10, 15, 30, 60].map((minutes) => [minutes * 60_000, `${minutes} minutes`])
-/** Each off time is longer than the request timeout of a switch order. See `send` in dialog.tsx for the reason. */
+/**
+ * Each duration is longer than the request timeout of a switch order, so that a resent request cannot start a second
+ * power cycle.
+ */
 const OFF_TIMES: Options<number> = [
   [0, 'the default'],
   [30_000, '30 seconds'],

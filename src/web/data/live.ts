@@ -84,8 +84,8 @@ async function follow(signal: AbortSignal): Promise<void> {
   let streamAtMs = 0
   while (!signal.aborted) {
     const pause = sleep(POLL_MS)
-    // The first request times out early in case the connection is dead. The next one gets longer in case the link is
-    // only slow.
+    // A request times out early in case the connection is dead. The retry uses the longer default timeout in case the
+    // link is only slow.
     const timeoutMs = last !== undefined && live.value.problem === undefined ? STALE_AFTER_MS : undefined
     const reply = await call<OverviewUpdate>(sinceLast(PAGE_PATHS.overview), { signal, timeoutMs })
     if (isDenied(reply)) await refreshSession()

@@ -7,7 +7,7 @@ export const SESSION_PATH = '/api/v1/session'
 /** The current session. It is undefined until the watchdog has responded. */
 export const session = new Observable<Session | undefined>(undefined)
 
-/** Counts logins and logouts, so that a response from before one of them cannot undo it. */
+/** Counts logins and logouts, so that an outdated session response cannot overwrite their result. */
 let changes = 0
 
 export async function refreshSession(): Promise<void> {

@@ -37,7 +37,7 @@ export function Page() {
   )
   const needsLogin = who !== undefined && (!who.mayRead || where.screen === 'login')
 
-  // The headline is painted one frame before the rest, which is slow to render on a phone.
+  // The headline is painted one frame before the rest of the page, which is slow to render on a phone.
   useEffect(() => setPainted(overview !== undefined), [overview !== undefined])
   useEffect(() => {
     const timer = setInterval(() => document.hidden || tick({}), 1000)

@@ -9,7 +9,7 @@ const VISIBLE_STORAGES = 3
 /** Shows one cluster. `said` lists the problems that the top of the page already shows, which the card omits. */
 export function ClusterCard({ cluster, said }: { cluster: ClusterRow; said: readonly StatusMessage[] }) {
   const { id, quorum, nodes, storages, trusted } = cluster
-  // The margin is highlighted only while the cluster has quorum.
+  // The quorum margin is highlighted only while the cluster has quorum.
   const [votes, margin] = trusted ? quorum.sentence.split(/; (?=[^;]*$)/) : [quorum.sentence]
   const visibleStorages = storages.filter(
     ({ tone }, index) => index < VISIBLE_STORAGES || tone === 'warning' || tone === 'critical',

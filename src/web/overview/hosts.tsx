@@ -81,7 +81,7 @@ export function HostState({ host }: { host: HostRow }) {
   )
 }
 
-/** A worse round gets a taller mark, so that the bar can be read without colour. */
+/** Probe rounds with worse results get taller marks, so that the history bar can be read without colour. */
 const MARKS = [
   [ROUND_SYMBOLS.unknown, 'unknown', 6],
   [ROUND_SYMBOLS.all, 'ok', 6],

@@ -12,10 +12,13 @@ import { Recovery } from './recovery.tsx'
 import { isUpdating, PatchingCard, UpdatesCard } from './updates.tsx'
 import { UpsCard } from './ups.tsx'
 
-/** During an alert storm, a longer list would push the hosts off the screen. */
+/** The overview shows only a few alerts, because a long list would push the hosts off the screen. */
 const MAX_ALERTS = 5
 const MAX_EVENTS = 5
-/** A longer host list is moved to the end, so that phone users need not scroll past it to reach Pause. */
+/**
+ * A list of more hosts than this moves to the bottom of the page, so that phone users need not scroll past it to reach
+ * the Pause button.
+ */
 const MAX_HOSTS_ON_TOP = 40
 
 /** The main screen, which shows the whole site with failures first. */

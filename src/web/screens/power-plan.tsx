@@ -124,7 +124,7 @@ function Outage({ outage }: { outage: UpsOutage }) {
       <Sentences
         of={[outageSentence(outage), ...outage.stages.map((stage) => `Stage ${describeStageProgress(stage)}`)]}
       />
-      {/* The plan lists a host as `running` until its turn comes, even if it is down, so those rows are hidden. */}
+      {/* Hosts in the `running` step are hidden, because the plan reports that step until it starts to shut a host down, even if the host is already down. */}
       <Facts
         rows={outage.hosts
           .filter(({ step, error }) => step !== 'running' || error)

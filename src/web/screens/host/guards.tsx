@@ -6,7 +6,8 @@ import { type Tone, WithStatusIcon } from '../../parts/tone.tsx'
 import { InlineText } from '../../parts/words.tsx'
 
 /**
- * Lists every guard with its explanation. Guards that hold only because the host is healthy are not shown as warnings.
+ * Lists every guard with its explanation. Guards that block a power cycle only because the host is healthy are not
+ * shown as warnings.
  */
 export function Guards({ report }: { report: HostReport }) {
   const notable = holdingGuards(report)
