@@ -35,12 +35,13 @@ export function proxyUser(shown: Credentials, settings: ProxySettings): Authenti
   const name = text(settings.userHeader)
   if (name === '') return {}
   if (!hasProxySecret(shown, settings)) {
-    return { problem: `The proxy named a user, but its ${SECRET_HEADER} header does not match http.proxy.secret.` }
+    return { problem: `The proxy sent a user name, but its ${SECRET_HEADER} header does not match http.proxy.secret.` }
   }
   const groups = text(settings.groupsHeader)
     .split(settings.groupsSeparator)
     .map((group) => group.trim())
   const role = roleOf(groups, settings)
-  if (role === undefined) return { problem: `${name} is in no group of http.proxy.operators or http.proxy.viewers.` }
+  if (role === undefined)
+    return { problem: `${name} is not in any group listed in http.proxy.operators or http.proxy.viewers.` }
   return { identity: { name, role, via: 'proxy' }, csrf: derive(text(SECRET_HEADER), `csrf ${name}`) }
 }

@@ -235,7 +235,7 @@ export const heartbeatIn = z.object({
 
 export const alerting = z.object({
   firing: counts.describe('the number of firing alerts, by severity'),
-  inbox: z.int().describe('the number of received items that have not been dispatched yet'),
+  inbox: z.int().describe('the number of received alerts and events that are waiting to be processed'),
   channels: z.array(notificationChannel),
   drill: drill.optional().describe('the most recent drill'),
   drillWorked: past.optional().describe('when the last fully successful drill started'),
@@ -340,7 +340,7 @@ export const ALERT_ROUTES = {
     method: 'POST',
     path: '/api/v1/deliveries/replay',
     on: 'socket',
-    says: 'Puts dead letters back into the queue.',
+    says: 'Queues undeliverable messages (dead letters) for delivery again.',
     body: replayRequest,
     answer: alertChangeResponse,
     noWith: 409,

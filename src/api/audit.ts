@@ -79,7 +79,9 @@ const nodeWatchdogStatus = nodeWatchdogWork.extend({
       driver: z.string().optional(),
       lrm: state,
       crm: state,
-      clients: z.array(z.int()).describe('PIDs that connected; disconnects are not logged'),
+      clients: z
+        .array(z.int())
+        .describe('the PIDs of the processes that connected to watchdog-mux; disconnects are not logged'),
     })
     .optional()
     .describe('facts from the node’s journal since it booted'),
@@ -118,14 +120,14 @@ export const AUDIT_ROUTES = {
     method: 'GET',
     path: '/api/v1/audit',
     on: 'socket',
-    says: 'Checks what could reset a node, what the next failure would cost, and what alerting depends on. Takes a few seconds.',
+    says: 'Audits the node watchdogs, the cluster’s fault tolerance and the dependencies of alerting. Takes a few seconds.',
     answer: auditResponse,
   },
   nodeWatchdog: {
     method: 'GET',
     path: '/api/v1/nodes/:node/watchdog',
     on: 'socket',
-    says: 'The watchdog of one Proxmox node, inspected now. Takes a few seconds.',
+    says: 'Inspects the watchdog of one Proxmox node. Takes a few seconds.',
     query: nodeWatchdogQuery,
     answer: nodeWatchdogStatus,
   },

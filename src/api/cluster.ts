@@ -67,14 +67,17 @@ const ratio = z.number().describe('0 to 1')
 const standing = z
   .enum(['fresh', 'no-quorum', 'stale', 'silent'])
   .describe(
-    'the reliability of the node’s view; with `no-quorum` its data about other nodes may be outdated, and `silent` means never read',
+    'how reliable the node’s data is; with `no-quorum` its data about other nodes may be outdated, and `silent` means that it has never responded',
   )
 
 export const clusterNode = z.object({
   name: z.string(),
-  online: z.boolean().nullable().describe('whether the node is online according to the trusted view; null if unknown'),
+  online: z
+    .boolean()
+    .nullable()
+    .describe('whether the node is online according to a node with quorum; null if unknown'),
   standing,
-  viewAgeMs: z.number().optional().describe('the age of the node’s own view'),
+  viewAgeMs: z.number().optional().describe('the time since the node was last polled successfully'),
   sees: z.array(z.string()).describe('the nodes that this node sees as members'),
   seenBy: z.array(z.string()).describe('the recently polled nodes that see this node as a member'),
   notSeenBy: z.array(z.string()).describe('the recently polled nodes that do not see this node as a member'),
@@ -117,7 +120,9 @@ export type Quorum = z.infer<typeof quorum>
 
 export const ha = z.object({
   ageMs: z.number(),
-  armed: z.enum(['armed', 'standby', 'disarming', 'disarmed', 'unknown']).describe('reported since Proxmox VE 9.2'),
+  armed: z
+    .enum(['armed', 'standby', 'disarming', 'disarmed', 'unknown'])
+    .describe('whether HA is armed; reported since Proxmox VE 9.2'),
   master: z.string().optional(),
   services: z.array(
     z.object({
@@ -182,9 +187,12 @@ export const cluster = z.object({
   trusted: z
     .boolean()
     .describe('true if the data is recent and from a node with quorum; otherwise it is the last known state'),
-  believed: z.string().optional().describe('the node whose view is trusted'),
-  viewsAgree: z.boolean().nullable().describe('whether the nodes’ views agree; null if there are fewer than two'),
-  differences: z.array(z.string()).describe('the disagreements between the nodes’ views'),
+  believed: z.string().optional().describe('the node whose data is used for the cluster-wide state'),
+  viewsAgree: z
+    .boolean()
+    .nullable()
+    .describe('whether the nodes agree on the cluster state; null if fewer than two responded'),
+  differences: z.array(z.string()).describe('the points on which the nodes disagree about the cluster state'),
   quorum: quorum.optional(),
   nodes: z.array(clusterNode),
   ha: ha.optional(),

@@ -47,7 +47,7 @@ export const GUEST_WATCHDOG_ROUTES = {
     method: 'GET',
     path: '/api/v1/guest-watchdog',
     on: 'socket',
-    says: 'The watchdog of one VM, inspected now. Takes a few seconds.',
+    says: 'Inspects the watchdog of one VM. Takes a few seconds.',
     query: guestSelector,
     answer: status,
   },

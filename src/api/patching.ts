@@ -20,7 +20,7 @@ export const patchReport = z.strictObject({
   playbook: line(255).optional(),
   guests: z.array(patchedGuest).default([]).describe('the guests whose state has changed'),
   ended: z.boolean().optional(),
-  error: line(600).optional().describe('why the run ended before its playbook did'),
+  error: line(600).optional().describe('why the run ended before the playbook finished'),
 })
 
 export const patchRun = z.object({

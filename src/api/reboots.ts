@@ -31,7 +31,7 @@ export const rebootVerdict = z.object({
 export type RebootVerdictReport = z.infer<typeof rebootVerdict>
 
 export const reboot = rebootVerdict.extend({
-  boot: z.int().describe('-1 is the newest, -2 the one before'),
+  boot: z.int().describe('the position of the reboot: -1 is the most recent, and -2 is the one before it'),
   bootId: z.string().optional().describe('the ID of the new boot'),
   began: past.describe('when the new boot began'),
   lastLife: past.optional().describe('the last sign of life before the reboot'),

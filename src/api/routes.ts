@@ -26,7 +26,7 @@ const backupResponse = z.object({ file: z.string() })
 
 const exportResponse = z
   .unknown()
-  .describe('the situation in the format that `plan FILE` reads; it contains no secrets')
+  .describe('the current state in the format that `plan FILE` reads; it contains no secrets')
 
 /** All routes of the API. The server, the command-line client and the OpenAPI document are derived from this table. */
 export const ROUTES = {
@@ -41,7 +41,7 @@ export const ROUTES = {
     method: 'GET',
     path: '/api/v1/hosts/:host',
     on: 'both',
-    says: 'One host: its evidence, every guard, and what happens next and when.',
+    says: 'The probe results, safety checks and next planned step of one host.',
     answer: hostReport,
   },
   events: {
@@ -65,7 +65,7 @@ export const ROUTES = {
     path: '/api/v1/events/stream',
     on: 'socket',
     says:
-      'Events as they happen, as server-sent events: `id` is the event’s id, `data` one event. ' +
+      'Streams new events as server-sent events, with the event’s ID in `id` and its JSON in `data`. ' +
       'With `after`, stored events are sent first, so that none is missed after a reconnect.',
     query: streamQuery,
     answer: event,
@@ -100,7 +100,7 @@ export const ROUTES = {
     method: 'GET',
     path: '/api/v1/export',
     on: 'socket',
-    says: 'Exports the current situation as a file for `plan`.',
+    says: 'Exports the current state as input for the `plan` command.',
     answer: exportResponse,
   },
   openApi: {

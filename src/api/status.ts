@@ -11,8 +11,8 @@ export const health = z.object({
   reasons: z.array(z.string()).describe('a message for each problem'),
   loopLagMs: z.number().describe('how late the last round started'),
   lastRound: past.optional(),
-  rounds: z.int().describe('rounds since the process started'),
-  lateRounds: z.int().describe('rounds that started late or were lost'),
+  rounds: z.int().describe('the number of probe rounds since the process started'),
+  lateRounds: z.int().describe('probe rounds that started late or were skipped'),
   storeWritable: z.boolean(),
   proved: selfCheck.optional().describe('the result of the self-check that outgoing heartbeats report'),
   alerting: alertingBrief.optional().describe('the health of alerting'),
@@ -48,7 +48,7 @@ export const host = z.object({
       id: z.string(),
       started: past,
       cycles: z.int(),
-      wouldCycles: z.int().describe('cycles that dry-run only reported'),
+      wouldCycles: z.int().describe('power cycles that were only reported because of dry-run mode'),
       recovered: past.optional(),
     })
     .optional(),
@@ -90,7 +90,7 @@ export type Probe = z.infer<typeof probe>
 export const reference = z.object({
   name: z.string(),
   address: z.string(),
-  answers: z.boolean().nullable().describe('whether the reference responds; null until it has been probed'),
+  answers: z.boolean().nullable().describe('whether the reference target responds; null until it has been probed'),
   probes: z.array(probe),
 })
 
@@ -105,9 +105,9 @@ export const status = z.object({
   health,
   pair: pair.optional().describe('the leader and the state of each instance; missing if this instance runs alone'),
   referencesAnswer: z.boolean().nullable(),
-  selfIsolated: past.optional().describe('when the last reference stopped responding'),
+  selfIsolated: past.optional().describe('when the last reference target stopped responding'),
   storms: z.array(z.object({ cluster: z.string(), since: past })),
-  brokenProbes: z.array(z.string()).describe('probes that are broken'),
+  brokenProbes: z.array(z.string()).describe('the probes that cannot run'),
   troubles: z.array(trouble).optional().describe('the problems with hosts, power and clusters, most severe first'),
   hosts: z.array(host),
   references: z.array(reference),

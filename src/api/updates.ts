@@ -11,7 +11,10 @@ const objections = z
     z.object({
       code: z.string(),
       sentence: z.string(),
-      lasting: z.boolean().optional().describe('true if a run does not wait for this objection to clear'),
+      lasting: z
+        .boolean()
+        .optional()
+        .describe('true if this problem is not expected to clear by itself, so the update does not wait for it'),
     }),
   )
   .readonly()
@@ -99,7 +102,7 @@ const updatePlan = z.object({
 })
 export type UpdatePlan = z.infer<typeof updatePlan>
 
-const now = z.boolean().optional().describe('do not wait for a window')
+const now = z.boolean().optional().describe('do not wait for an update window')
 
 export const updateOptions = z.strictObject({
   only: z.array(line(255)).min(1).max(1000).optional().describe('default: every host'),

@@ -77,7 +77,7 @@ export const UPS_ROUTES = {
     method: 'GET',
     path: '/api/v1/ups',
     on: 'both',
-    says: 'UPSes, the current power failure with every step of its plan, and past ones.',
+    says: 'The status of each UPS, the progress of the current power failure, and past power failures.',
     answer: upsStatusResponse,
   },
   lookAtUps: {
@@ -91,7 +91,7 @@ export const UPS_ROUTES = {
     method: 'POST',
     path: '/api/v1/ups/rehearse',
     on: 'socket',
-    says: 'Checks that each UPS, API, shell and power device could do its part of the plan, without changing anything.',
+    says: 'Checks access to every UPS, API, shell and power device that the power failure plan needs, without changing anything.',
     answer: z.object({ parts: z.array(rehearsedPart) }),
   },
   upsCommands: {
@@ -125,7 +125,7 @@ export const UPS_ROUTES = {
     method: 'POST',
     path: '/api/v1/ups/fsd',
     on: 'socket',
-    says: 'Sets FSD in upsd as the primary of a UPS. Every system that monitors the UPS shuts down now, even on mains.',
+    says: 'Sets the forced shutdown (FSD) flag of a UPS in upsd. Every system that monitors the UPS shuts down now, even on mains.',
     body: upsForceRequest,
     answer: upsCommandResponse,
     noWith: 409,

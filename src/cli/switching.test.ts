@@ -56,7 +56,7 @@ describe('switching outlets manually', () => {
     )
     expect(err).toContain('Outlet strip/1 (pve2) is on, 61.0 W.')
     expect(err).toContain('pve2 is responding: everything that runs on it will lose power.')
-    expect(err).toContain('kept off for 5 min once that is verified, and turned on')
+    expect(err).toContain('kept off for 5 min, and turned on')
     expect(daemon.orders).toEqual([
       {
         by: 'cli:anna',

@@ -140,7 +140,7 @@ function addLeaderOnly(app: Hono, pair: PairControl): void {
   for (const name of ['silence', 'endSilence', 'disarmNodeWatchdog', 'armNodeWatchdog'] as const) {
     const { path, noWith } = ROUTES[name]
     app.post(path, async (context, next) => {
-      // An instance that has lost its connection to etcd sends its own notifications, so it also manages its own
+      // An instance that cannot find a leader sends its own notifications, so it also manages its own
       // silences.
       if ((name === 'silence' || name === 'endSilence') && pair.status().role === 'detached') return next()
       const sentence = pair.refusal()

@@ -20,7 +20,7 @@ export function baseApp(onFault?: (error: unknown) => void): Hono {
     return errorResponse(context, 'internal', 'Internal error; the watchdog’s log has the details.')
   })
   app.notFound((context) =>
-    errorResponse(context, 'not-found', `There is nothing at ${context.req.method} ${context.req.path} here.`),
+    errorResponse(context, 'not-found', `No route matches ${context.req.method} ${context.req.path}.`),
   )
   return app
 }

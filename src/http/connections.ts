@@ -167,9 +167,9 @@ const KIBIBYTE = 1024
 const CLIENT_ERRORS: Readonly<Record<string, readonly [string, string]>> = {
   HPE_HEADER_OVERFLOW: [
     '431 Request Header Fields Too Large',
-    `The address and the headers of the request are larger than ${maxHeaderSize / KIBIBYTE} KiB together.`,
+    `The URL and headers of the request are larger than ${maxHeaderSize / KIBIBYTE} KiB in total.`,
   ],
-  ERR_HTTP_REQUEST_TIMEOUT: ['408 Request Timeout', 'The request did not arrive completely in time.'],
+  ERR_HTTP_REQUEST_TIMEOUT: ['408 Request Timeout', 'Timed out waiting for the complete request.'],
 }
 const DEFAULT_CLIENT_ERROR = ['400 Bad Request', 'This is not an HTTP/1.1 request.'] as const
 

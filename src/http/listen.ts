@@ -118,7 +118,7 @@ export async function listenTcp(app: Hono, { port, host, tls, rules, first }: Tc
       return {
         ok: false,
         code: 'port-forbidden',
-        sentence: `Port ${port} may not be opened by this user: set METRICS_PORT (http.port) to one above 1023.`,
+        sentence: `This user is not allowed to listen on port ${port}: set METRICS_PORT (http.port) to a port above 1023.`,
       }
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':

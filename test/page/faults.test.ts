@@ -73,7 +73,7 @@ test('a restart of the watchdog is shown, and the page reconnects without losing
   await card(page, 'Hosts').waitFor()
   await site().stop()
   try {
-    await shows(topBar(page), /Connection lost.*What you see is \d.* old/)
+    await shows(topBar(page), /Connection lost.*This data is \d.* old/)
     await shows(headline(page), /^Last known/)
     expect(await accessibilityProblems(page)).toEqual([])
   } finally {

@@ -35,7 +35,7 @@ test('an update is planned, started, followed, paused, resumed and aborted on th
   expect(await accessibilityProblems(page)).toEqual([])
 
   await act(updates, 'Pause update')
-  await shows(updates, /paused.*Not undone yet/i)
+  await shows(updates, /paused.*still to be reverted/i)
   await act(updates, 'Resume update')
   await act(updates, 'Abort update')
   daemon.night.finishes()

@@ -44,7 +44,7 @@ export function switchSentence(wanted: SwitchGoal, { untilMs, holdMs }: SwitchDu
         ? `It will be turned off and stay off until ${release}.`
         : `It will be turned off, and on again after ${durationText(untilMs)}.`
     case 'cycle':
-      return `It will be turned off, kept off for ${holdMs === undefined ? 'the configured time' : durationText(holdMs)} once that is verified, and turned on again.`
+      return `It will be turned off, kept off for ${holdMs === undefined ? 'the configured time' : durationText(holdMs)}, and turned on again.`
     case 'verify':
       return 'It will be turned off briefly and on again. The test passes if the host stops responding and then comes back.'
   }
@@ -57,5 +57,5 @@ export function disarmWarning(node: string, forGood: boolean): string {
 }
 
 export function forcedShutdownWarning(ups: string): string {
-  return `Everything on UPS ${ups} will be shut down now, even on mains: by the watchdog, and by every upsmon that monitors it. Its primary may then cut the power. FSD stays until upsd is restarted.`
+  return `Everything on UPS ${ups} will be shut down now, even on mains, by the watchdog and by every upsmon that monitors the UPS. The primary upsmon may then cut the power. The forced shutdown flag stays set until upsd is restarted.`
 }

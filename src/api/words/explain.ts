@@ -29,10 +29,11 @@ export function powerSentences({ host }: HostReport, between = '  '): string[] {
   lines.push(...describeCycles(host))
   if (host.lockout !== undefined)
     lines.push(`locked out for ${durationText(host.lockout.since.agoMs)}: ${host.lockout.sentence}`)
-  if (host.bootGraceUntil !== undefined) lines.push(`boot grace ends ${formatTimeUntil(host.bootGraceUntil.inMs)}`)
+  if (host.bootGraceUntil !== undefined)
+    lines.push(`boot grace period ends ${formatTimeUntil(host.bootGraceUntil.inMs)}`)
   const { suspect, verified, verifying, proven = [] } = host.mapping
   const isProven = verified !== undefined || host.outlets.every((outlet) => proven.includes(outletName(outlet)))
-  if (suspect !== undefined) lines.push(`outlet in doubt: ${suspect.sentence}`)
+  if (suspect !== undefined) lines.push(`the outlet mapping may be wrong: ${suspect.sentence}`)
   else if (verifying !== undefined) lines.push('a supervised power cycle is waiting for the host to respond')
   else if (!isProven) lines.push(`not verified to power ${host.name}; test it with \`outlets verify ${host.name}\``)
   return lines

@@ -44,7 +44,7 @@ function describeDevice({ inside, journal }: NodeWatchdogStatusResponse): string
     return `${name} (${facts.filter((each) => each !== undefined).join(', ')})`
   })
   const there = inside.deviceNode ? devices.join(', ') || '/dev/watchdog exists' : 'none'
-  if (!inside.root) return `${there}; only root can see who holds it`
+  if (!inside.root) return `${there}; only root can see which process holds it`
   const holders = inside.holders.map(({ command, pid, device }) => `${command} (PID ${pid}) holds ${device}`)
   return `${there}; ${holders.length === 0 ? 'no process holds it' : holders.join(', ')}`
 }

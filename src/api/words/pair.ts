@@ -22,7 +22,7 @@ export function instanceLines({ name, leader, instances }: Pair): { isHealthy: b
         ...(instance.version === version ? [] : [`version ${instance.version}`]),
         ...(differences.length === 0 ? [] : [`configuration differs in ${abbreviateList(differences)}`]),
       ]
-      const sees = hostsUp === undefined ? 'no fresh report' : `sees ${count(hostsUp, 'host')} up`
+      const sees = hostsUp === undefined ? 'no recent report' : `sees ${count(hostsUp, 'host')} up`
       const sentence = `${title}: ${[role === 'leader' ? leads : role, sees, ...odd].join(', ')}`
       return { isHealthy: odd.length === 0 && role !== 'detached', sentence }
     })

@@ -78,8 +78,7 @@ export const DEFAULT_REASON = 'by hand'
 function describePowerRequest({ goal, purpose, by, ends, reason }: PowerRequest): string {
   const reasonSuffix = reason === '' || reason === DEFAULT_REASON ? '' : `: ${reason}`
   // The end time is omitted, because the power failure plan keeps renewing its requests.
-  if (purpose === 'ups')
-    return `${goal === 'hands-off' ? 'controlled' : goal} by the plan for power failures${reasonSuffix}`
+  if (purpose === 'ups') return `${goal === 'hands-off' ? 'controlled' : goal} by the power failure plan${reasonSuffix}`
   const what = goal === 'hands-off' ? (HANDS_OFF[purpose] ?? purpose) : goal
   const duration = ends === undefined ? 'until further notice' : `for another ${durationText(ends.inMs)}`
   return `${what} ${duration} (requested by ${by}${reasonSuffix})`

@@ -21,7 +21,7 @@ export function isolationNotice({ selfIsolated }: Status): string[] {
   return selfIsolated === undefined
     ? []
     : [
-        `No reference has responded for ${durationText(selfIsolated.agoMs)}: the watchdog itself may be cut off. Automatic power cycles are on hold.`,
+        `No reference target has responded for ${durationText(selfIsolated.agoMs)}: the watchdog itself may be cut off. Automatic power cycles are on hold.`,
       ]
 }
 
@@ -30,7 +30,7 @@ export function monitoringProblems(status: Status): string[] {
   return [
     ...status.storms.map(
       ({ cluster, since }) =>
-        `Storm in ${cluster} for ${durationText(since.agoMs)}: too many hosts stopped responding at the same time.`,
+        `Too many hosts in ${cluster} stopped responding at the same time, ${durationText(since.agoMs)} ago.`,
     ),
     ...status.brokenProbes.map((probe) => `The ${probe} probe is broken.`),
   ]
@@ -47,7 +47,9 @@ export function hostRemarks(host: Host): string[] {
   const holds = host.holds.filter(isNotShownElsewhere)
   return [
     ...(host.lockout === undefined ? [] : [`locked out: ${host.lockout.sentence}`]),
-    ...(host.mapping.suspect === undefined ? [] : [`mapping suspect: ${host.mapping.suspect.sentence}`]),
+    ...(host.mapping.suspect === undefined
+      ? []
+      : [`the outlet mapping may be wrong: ${host.mapping.suspect.sentence}`]),
     ...(nameless?.detail === undefined ? [] : [`address: ${nameless.detail}`]),
     ...doubts.map(({ sentence }) => sentence),
     ...host.outlets
@@ -56,7 +58,7 @@ export function hostRemarks(host: Host): string[] {
     ...(healthy ? [] : holds.map(({ sentence }) => sentence)),
     ...(host.bootGraceUntil === undefined || healthy || graceShown
       ? []
-      : [`boot grace ends ${formatTimeUntil(host.bootGraceUntil.inMs)}`]),
+      : [`boot grace period ends ${formatTimeUntil(host.bootGraceUntil.inMs)}`]),
   ]
 }
 

@@ -68,7 +68,7 @@ function workOf(packages: number, rebootReasons: readonly string[]): string[] {
 }
 
 export function leftoverLines({ leftovers }: UpdateRunResponse): string[] {
-  return leftovers.length === 0 ? [] : [`Not undone yet: ${leftovers.join('; ')}.`]
+  return leftovers.length === 0 ? [] : [`Changes still to be reverted: ${leftovers.join('; ')}.`]
 }
 
 export function startSentence(hosts: string): string {

@@ -33,7 +33,7 @@ const MAX_NAMED = 8
 const HA_DESCRIPTIONS: Record<Exclude<ForecastCluster['ha'], 'nothing-managed'>, string> = {
   disarm: 'HA is disarmed before the first node shuts down, and armed again afterwards',
   ignore:
-    'HA resources are set to ignored before the first node shuts down, and restored afterwards; the nodes hold their watchdogs for ten more minutes',
+    'HA resources are set to ignored before the first node shuts down, and restored afterwards; the node watchdogs stay active for another ten minutes',
   none: 'HA stays armed',
 }
 

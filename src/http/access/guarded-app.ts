@@ -26,7 +26,9 @@ export async function guardedApp(parts: GuardedAppOptions, reading: Hono): Promi
   const gate = { access, logins: await access.logins() }
   const app = baseApp(onFault)
   app.post('*', limitBody, async (context, next) =>
-    isFromOtherSite(context) ? errorResponse(context, 'forbidden', 'Calls from other sites are not accepted.') : next(),
+    isFromOtherSite(context)
+      ? errorResponse(context, 'forbidden', 'Requests from other sites are not accepted.')
+      : next(),
   )
   addSession(app, gate)
   addSocketRoutes(app, control, gate)
@@ -60,7 +62,7 @@ export async function guardedApp(parts: GuardedAppOptions, reading: Hono): Promi
   app.get('*', (context) => assets(context.req.raw, context.env))
   app.all('*', (context) => {
     context.header('allow', 'GET, HEAD')
-    const sentence = `${context.req.method} is not accepted here; /api/v1/openapi.json lists the calls of the port and of the Unix socket.`
+    const sentence = `${context.req.method} is not accepted here; see /api/v1/openapi.json for the routes of the HTTP port and the Unix socket.`
     return errorResponse(context, 'method-not-allowed', sentence)
   })
   return app

@@ -23,7 +23,7 @@ export function addSocketRoutes(app: Hono, control: Hono, gate: AuthContext): vo
     const { identity, by } = visitor
     if (identity === undefined) return loginNeeded(context, visitor)
     if (!visitor.mayAct)
-      return errorResponse(context, 'forbidden', `${identity.name} is a viewer; only operators may act.`)
+      return errorResponse(context, 'forbidden', `${identity.name} is a viewer; only operators can make changes.`)
     const refusal = checkCsrfToken(context, visitor)
     if (refusal !== undefined) return refusal
     const given = text === undefined ? undefined : parseJson(text || '{}')

@@ -16,7 +16,7 @@ const ESCAPES_REPAIRED_NOTE =
   'the body is not JSON: its strings contain raw line breaks or lone backslashes, which were repaired'
 
 const SYNTAX_REPAIRED_NOTE =
-  'the body is not JSON: it has quotes other than ", a trailing comma, or unquoted words, which were repaired'
+  'the body is not JSON: it contains non-standard quotes, a trailing comma or unquoted words, which were repaired'
 
 /**
  * Parses a body as JSON, regardless of its content type, or as form fields. It repairs JSON into which a template

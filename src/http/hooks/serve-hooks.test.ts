@@ -79,7 +79,7 @@ describe('a hook for alerts', () => {
     expect(alerting.counted).toEqual({ alertmanager: { unauthorized: 1 } })
     await post(`/hooks/alertmanager${query}`, payload(alert), headers as Record<string, string>)
     const sentence =
-      '127.0.0.1 called the hook alertmanager and was refused: The token or the password is missing or wrong.'
+      'Rejected a request from 127.0.0.1 to the alertmanager hook: The token or the password is missing or wrong.'
     expect(served.notices).toEqual([sentence])
   })
 

@@ -172,7 +172,7 @@ class RefusedCallers {
     this.#onNotice = onNotice
   }
 
-  note(hook: string, { from = 'An unknown client' }: HookCall, why: string, nowMs: number): void {
+  note(hook: string, { from = 'an unknown client' }: HookCall, why: string, nowMs: number): void {
     if (nowMs - this.#sinceMs >= HOUR_MS) {
       this.#known = new Set()
       this.#sinceMs = nowMs
@@ -180,6 +180,6 @@ class RefusedCallers {
     const caller = `${hook} ${from} ${why}`
     if (this.#known.has(caller) || this.#known.size >= MAX_LOGS_PER_HOUR) return
     this.#known.add(caller)
-    this.#onNotice?.(`${from} called the hook ${hook} and was refused: ${why}`)
+    this.#onNotice?.(`Rejected a request from ${from} to the ${hook} hook: ${why}`)
   }
 }

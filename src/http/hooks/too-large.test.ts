@@ -65,7 +65,7 @@ describe('more alerts than fit', () => {
 describe('a single oversized item', () => {
   it('an oversized Proxmox notification loses the end of its log but keeps its severity', async () => {
     const body = JSON.stringify({ title: 'Backup failed', message: 'vm 100\n'.repeat(50_000), severity: 'error' })
-    expect(await post('/hooks/proxmox', body)).toEqual([200, expect.stringContaining('long texts were shortened')])
+    expect(await post('/hooks/proxmox', body)).toEqual([200, expect.stringContaining('long values were truncated')])
     expect(alerting.alerts).toMatchObject([
       {
         severity: 'critical',

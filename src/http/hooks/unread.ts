@@ -99,10 +99,10 @@ function extractSeverity(text: string): AlertSeverity {
 
 const REMEDIES: Readonly<Record<UnreadableRequest['hook'], string>> = {
   alertmanager:
-    'Raise hooks.maxBodyBytes of the watchdog, or let Alertmanager make smaller groups (group_by). With max_alerts in ' +
-    'its webhook_configs, Alertmanager limits the number of alerts per group.',
-  proxmox: 'Raise hooks.maxBodyBytes of the watchdog.',
-  generic: 'Raise hooks.maxBodyBytes of the watchdog, or send fewer alerts at once.',
+    'Raise hooks.maxBodyBytes in the watchdog’s configuration, or make Alertmanager’s groups smaller (group_by). ' +
+    'You can also limit the number of alerts per group with max_alerts in its webhook_configs.',
+  proxmox: 'Raise hooks.maxBodyBytes in the watchdog’s configuration.',
+  generic: 'Raise hooks.maxBodyBytes in the watchdog’s configuration, or send fewer alerts at once.',
 }
 
 /** Reports whether whole alerts were lost, as opposed to only the ends of long strings. */
@@ -113,10 +113,10 @@ export function isLossy({ skipped = 1 }: OversizedBody, accepted: number): boole
 /** Describes the size of an oversized body, and how much of it was accepted or dropped. */
 export function describeOversizedBody(excess: OversizedBody, accepted: number): string {
   const size = bodyTooLarge(excess.size, excess.maxBytes)
-  if (accepted === 0) return `${size}: no alert could be read from the part that fits.`
+  if (accepted === 0) return `${size}: no alert could be read from the truncated body.`
   const left = isLossy(excess, accepted)
     ? `${excess.skipped ?? 'others'} ${excess.skipped === 1 ? 'was' : 'were'} left out`
-    : 'long texts were shortened'
+    : 'long values were truncated'
   return `${size}: ${accepted} of its alerts ${accepted === 1 ? 'was' : 'were'} accepted, and ${left}.`
 }
 
@@ -144,7 +144,7 @@ export function oversizedBodyAlert(
     fingerprint: fingerprintOf(labels),
     labels,
     annotations: {
-      summary: `${isLost ? 'Alerts were left out' : 'Texts were shortened'}: ${from} sent an oversized request to the ${hook} hook`,
+      summary: `${isLost ? 'Alerts were left out' : 'Alert text was truncated'}: ${from} sent an oversized request to the ${hook} hook`,
       description: [
         `Sent by ${sender}.`,
         describeOversizedBody(excess, accepted),

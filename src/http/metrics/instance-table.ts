@@ -24,12 +24,12 @@ export const INSTANCE_METRICS = {
   },
   proxmox_watchdog_pair_uncopied_rows: {
     type: 'gauge',
-    help: 'Rows that the leader has yet to copy to etcd.',
+    help: 'Number of state rows that the leader has not replicated to etcd yet.',
     labels: [],
   },
   proxmox_watchdog_pair_transaction_seconds: {
     type: 'gauge',
-    help: 'How long the last transaction of the leader took.',
+    help: 'Duration of the leader’s last etcd transaction.',
     labels: [],
   },
   proxmox_watchdog_vantage_host_up: {

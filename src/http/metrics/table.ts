@@ -24,7 +24,7 @@ const call = ['cluster', 'endpoint', 'section'] as const
 const CLUSTER_METRICS = {
   proxmox_watchdog_cluster_quorate: {
     type: 'gauge',
-    help: 'Whether the cluster has quorum according to the trusted view; 0 if no responding node has quorum.',
+    help: 'Whether the cluster has quorum; 0 if no responding node has quorum.',
     labels: cluster,
   },
   proxmox_watchdog_cluster_quorum_margin: {
@@ -55,12 +55,12 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_view_age_seconds: {
     type: 'gauge',
-    help: 'Age of the node’s own view of the cluster; missing if it was never read.',
+    help: 'Time since the cluster status was last read from the node; missing if it was never read.',
     labels: node,
   },
   proxmox_watchdog_cluster_node_online: {
     type: 'gauge',
-    help: 'Whether the node is a cluster member according to the trusted view.',
+    help: 'Whether the node is a cluster member according to a node with quorum.',
     labels: node,
   },
   proxmox_watchdog_cluster_losing_costs_quorum: {
@@ -198,7 +198,7 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_ups_login_refused: {
     type: 'gauge',
-    help: 'Whether upsd refuses the LOGIN of the watchdog, so that the primary does not wait for its hosts.',
+    help: 'Whether upsd rejects the watchdog’s login, in which case the primary upsmon does not wait for its hosts to shut down.',
     labels: ups,
   },
   proxmox_watchdog_ups_budget_need_seconds: {
@@ -393,13 +393,13 @@ export const METRICS = {
   },
   proxmox_watchdog_power_device_identity_ok: {
     type: 'gauge',
-    help: 'Whether the power device is the one that was pinned on first use; missing until the first check.',
+    help: 'Whether the identity of the power device matches the one recorded on first use; missing until the first check.',
     labels: device,
   },
   proxmox_watchdog_power_operations: {
     formerly: 'proxmox_watchdog_plans',
     type: 'gauge',
-    help: 'Power operations in progress, by kind and barrier.',
+    help: 'Power operations in progress, by kind and phase (the barrier label).',
     labels: ['kind', 'barrier'],
   },
   proxmox_watchdog_power_operation_outlets: {
@@ -419,16 +419,16 @@ export const METRICS = {
     help: 'Events since the process started, by code.',
     labels: ['code', 'severity'],
   },
-  proxmox_watchdog_loop_lag_seconds: { type: 'gauge', help: 'How late the last round started.', labels: none },
+  proxmox_watchdog_loop_lag_seconds: { type: 'gauge', help: 'How late the last probe round started.', labels: none },
   proxmox_watchdog_last_round_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the last round started; 0 before the first.',
+    help: 'When the last probe round started; 0 before the first.',
     labels: none,
   },
   proxmox_watchdog_rounds_total: { type: 'counter', help: 'Probe rounds since the process started.', labels: none },
   proxmox_watchdog_rounds_late_total: {
     type: 'counter',
-    help: 'Rounds that started late or were lost.',
+    help: 'Probe rounds that started late or were skipped.',
     labels: none,
   },
   proxmox_watchdog_store_writable: { type: 'gauge', help: 'Whether the state can be written.', labels: none },
@@ -454,7 +454,7 @@ export const METRICS = {
   },
   proxmox_watchdog_alert_inbox_size: {
     type: 'gauge',
-    help: 'Number of received items that have not been dispatched yet.',
+    help: 'Number of received alerts and events that are waiting to be processed.',
     labels: none,
   },
   proxmox_watchdog_channel_up: {
@@ -489,12 +489,12 @@ export const METRICS = {
   },
   proxmox_watchdog_drill_success: {
     type: 'gauge',
-    help: 'Whether every leg of the last drill worked; missing before the first.',
+    help: 'Whether the last notification drill succeeded on every channel; missing if none has run.',
     labels: none,
   },
   proxmox_watchdog_drill_last_run_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the last drill began; missing before the first.',
+    help: 'When the last notification drill started; missing if none has run.',
     labels: none,
   },
   proxmox_watchdog_drill_last_success_timestamp_seconds: {
@@ -514,17 +514,17 @@ export const METRICS = {
   },
   proxmox_watchdog_drill_leg_success: {
     type: 'gauge',
-    help: 'Whether the last drill went through the channel.',
+    help: 'Whether the last notification drill was delivered through the channel.',
     labels: ['channel'],
   },
   proxmox_watchdog_drill_leg_latency_seconds: {
     type: 'gauge',
-    help: 'How long the last drill took through the channel.',
+    help: 'Delivery time of the last notification drill through the channel.',
     labels: ['channel'],
   },
   proxmox_watchdog_heartbeat_out_up: {
     type: 'gauge',
-    help: 'Whether the last heartbeat that was sent was accepted; missing before the first.',
+    help: 'Whether the last outgoing heartbeat was accepted; missing if none has been sent.',
     labels: ['heartbeat', 'type'],
   },
   proxmox_watchdog_heartbeat_out_last_timestamp_seconds: {
@@ -554,17 +554,17 @@ export const METRICS = {
   },
   proxmox_watchdog_update_last_success_timestamp_seconds: {
     type: 'gauge',
-    help: 'When a host was last updated or found up to date, among the runs that are kept.',
+    help: 'When a host was last updated or found up to date, according to the stored update history.',
     labels: ['host'],
   },
   proxmox_watchdog_patching_guests: {
     type: 'gauge',
-    help: 'Guests of the current or last run of patching: waiting, running, updated, unchanged, failed, rolled-back, unknown or skipped.',
+    help: 'Number of guests in the current or last patching run, by state: waiting, running, updated, unchanged, failed, rolled-back, unknown or skipped.',
     labels: ['state'],
   },
   proxmox_watchdog_patching_last_success_timestamp_seconds: {
     type: 'gauge',
-    help: 'When guest patching last succeeded; 0 if none of the runs that are kept did.',
+    help: 'When guest patching last succeeded; 0 if no stored run succeeded.',
     labels: none,
   },
   proxmox_watchdog_image_state: {
@@ -579,7 +579,7 @@ export const METRICS = {
   },
   proxmox_watchdog_image_check_unread: {
     type: 'gauge',
-    help: 'Files, folders and repositories that the last check of images could not read.',
+    help: 'Number of files, folders and repositories that the last image check could not read.',
     labels: none,
   },
   proxmox_watchdog_image_check_timestamp_seconds: {

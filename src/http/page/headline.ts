@@ -98,7 +98,8 @@ function describeResponse(host: Host, { operations, requests }: Status, now: At)
   }
   if (requests.some(({ purpose, target }) => purpose === 'ups' && target === host.name)) {
     return {
-      sentence: 'The plan for power failures controls this host, and restarts what it shut down once mains is stable.',
+      sentence:
+        'The power failure plan controls this host, and will restart everything it shut down once mains power is stable.',
     }
   }
   const hold = host.holds.find(({ code }) => LASTING_GUARDS.includes(code)) ?? host.holds[0]

@@ -96,7 +96,7 @@ test('the headline says that the power failure plan controls the hosts that it s
   site.world.mains(false)
   site.run(30 * 60)
   expect((await look({ current: site.state, clock: site.now() })).headline.doing?.sentence).toMatch(
-    /^The plan for power failures/,
+    /^The power failure plan/,
   )
 })
 

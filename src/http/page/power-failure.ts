@@ -35,7 +35,7 @@ export function powerFailureOf(state: State, now: At): Sections['powerFailure'] 
       ? ''
       : ` Stage “${running.name}” is in progress: ${describeStageShutdowns(running.plan)}.`
   // The plan can also run on mains: after a forced shutdown, or if a stage was committed before mains came back.
-  const what = anyOnBattery(state, now) ? 'Power failure: on battery.' : 'The plan for power failures is running.'
+  const what = anyOnBattery(state, now) ? 'Power failure: on battery.' : 'The power failure plan is running.'
   return { tone: 'critical', sentence: `${what}${stage}${dry}`, since, next: nextStage(state, outage, now) ?? latest }
 }
 

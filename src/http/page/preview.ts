@@ -126,7 +126,7 @@ function silence({ alerting }: Daemon, texts: readonly string[], forMs: number):
     will: [
       `For ${durationText(forMs)}, nobody will be notified of alerts that match ${texts.join(' and ')}.`,
       `That mutes ${atLeast}${count(muted.length, 'firing alert')}${which}.`,
-      'A silence does not hold back a power cycle.',
+      'A silence does not prevent power cycles.',
     ],
     facts: muted.map((incident) => incident.id),
   }
@@ -187,7 +187,7 @@ function rehearse(daemon: Daemon): PreviewDetails {
   if (daemon.state().policy.ups === undefined) return refuse('not-found', 'No UPS is configured.')
   return {
     will: [
-      'Each UPS, API, shell and power device will be checked for its part in the plan. Nothing will be shut down.',
+      'Access to every UPS, API, shell and power device that the plan needs will be checked. Nothing will be shut down.',
     ],
   }
 }
@@ -204,7 +204,7 @@ function forceShutdown(daemon: Daemon, unit: string): PreviewDetails {
       'It cannot be stopped once it has begun.',
       ...(mode === 'act'
         ? []
-        : ['In dry-run the watchdog shuts nothing down, but FSD really is set: hosts may lose power while they run.']),
+        : ['Dry-run shuts nothing down, but the forced shutdown flag is still set: running hosts may lose power.']),
       ...planRisks(state, ups).flatMap(({ grave, sentence }) => (grave ? [sentence] : [])),
     ],
     typeToConfirm: unit,

@@ -36,7 +36,7 @@ export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiOptio
   app.get(PAGE_PATHS.stream, (context) => {
     if (closing.aborted) return errorResponse(context, 'unavailable', 'The watchdog is stopping.')
     if (feed.isFull) {
-      const sentence = `${MAX_PAGE_STREAMS} pages are streaming, which is the limit. Poll ${PAGE_PATHS.overview} instead.`
+      const sentence = `${MAX_PAGE_STREAMS} browser tabs are already receiving live updates, which is the limit. Poll ${PAGE_PATHS.overview} instead.`
       return errorResponse(context, 'too-many-streams', sentence)
     }
     const visitor = visitorOf(context)
@@ -60,7 +60,11 @@ export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiOptio
     // A preview needs the operator role, because it may query Proxmox or log in to a node.
     const { by, mayAct } = visitorOf(context)
     if (!mayAct)
-      return errorResponse(context, by === undefined ? 'unauthorized' : 'forbidden', 'Log in as an operator to act.')
+      return errorResponse(
+        context,
+        by === undefined ? 'unauthorized' : 'forbidden',
+        'Log in as an operator to make changes.',
+      )
     const body = await bodyOf(context, z.looseObject({}))
     const { previewOf } = await import('./preview.ts')
     const preview = body.ok ? await previewOf(daemon, body.value) : body

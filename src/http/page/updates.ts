@@ -76,7 +76,7 @@ export function previewUpdate(daemon: Daemon, action: UpdateAction): PreviewDeta
   switch (action.order) {
     case 'pause-update':
       return {
-        will: ['The update will take no further step. A migration, upgrade or reboot that has begun will finish.'],
+        will: ['The update will not start any new steps. A migration, upgrade or reboot that has begun will finish.'],
         against: leftoverLines(run),
         facts: run.id,
       }

@@ -50,7 +50,7 @@ function writeSizes({ guests, nodes, storages }: Rows, text: MetricText): void {
   for (const row of guests) if (row.alive) text.sample('pve_disk_usage_bytes', row.labels, row.diskBytes)
   for (const row of nodes) if (row.online) text.sample('pve_disk_usage_bytes', row.labels, row.diskBytes)
   for (const row of sized) if (row.alive) text.sample('pve_disk_usage_bytes', row.labels, row.usedBytes)
-  text.family('pve_memory_size_bytes', 'gauge', 'Memory that a node has, or that a guest may have.')
+  text.family('pve_memory_size_bytes', 'gauge', 'Total memory of a node, or the memory limit of a guest.')
   for (const row of guests) text.sample('pve_memory_size_bytes', row.labels, row.memoryMaxBytes)
   for (const row of nodes) text.sample('pve_memory_size_bytes', row.labels, row.memoryMaxBytes)
   text.family('pve_memory_usage_bytes', 'gauge', 'Used memory of a node or a guest.')

@@ -239,7 +239,7 @@ function quorumTroubles({ name, trusted, nodes, quorum }: Omit<Cluster, 'trouble
   if (quorum === undefined) return []
   const { survivesFailures, qdevice, qdeviceVotes } = quorum
   const costly = nodes.filter(({ losingCostsQuorum }) => losingCostsQuorum === true).map((node) => node.name)
-  const whose = costly.length === 0 ? '' : `: losing ${costly.join(' or ')} costs quorum`
+  const whose = costly.length === 0 ? '' : `: losing ${costly.join(' or ')} would break quorum`
   return [
     // A single node can never survive a failure, so that is not worth a warning.
     ...(survivesFailures === 0 && nodes.length > 1

@@ -65,7 +65,7 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
             <p>
               {who.user === undefined
                 ? 'Log in first. Nothing is done until you confirm.'
-                : `${who.user.name} may only read. Log in as an operator to do this.`}
+                : `${who.user.name} has read-only access. Log in as an operator to do this.`}
             </p>
             <LoginForm who={who} />
             <button type="button" onClick={close}>

@@ -169,5 +169,5 @@ export function ActionOptions({ action, set, refusal }: Props) {
 
 function OutsideWindow({ value = false, set }: { value?: boolean; set: (now: boolean) => void }) {
   if (!value && live.value.overview?.updates?.windowClosed !== true) return null
-  return <Checkbox label="Do not wait for the window" value={value} set={set} />
+  return <Checkbox label="Do not wait for the update window" value={value} set={set} />
 }

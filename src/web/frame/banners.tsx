@@ -44,7 +44,7 @@ export function ConnectionBanner() {
         <span role="alert">
           {lost ? `Connection lost. ${problem ?? ''} Reconnecting…` : 'The watchdog has stopped probing.'}
         </span>{' '}
-        {age && `What you see is ${age} old.`}
+        {age && `This data is ${age} old.`}
       </p>
     </div>
   )

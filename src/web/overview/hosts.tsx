@@ -50,7 +50,10 @@ function HostLine({ host }: { host: HostRow }) {
         <HostState host={host} />
       </div>
       <p class="numbers dim">
-        {joinWithDots(watts(host.watts), host.watchedOnly ? 'only watched' : `${host.cycles}/${host.maxCycles} cycles`)}
+        {joinWithDots(
+          watts(host.watts),
+          host.watchedOnly ? 'monitoring only' : `${host.cycles}/${host.maxCycles} cycles`,
+        )}
       </p>
       <HistoryBar answers={host.answers} />
       <div class="remarks tight">

@@ -16,7 +16,7 @@ export function Guards({ report }: { report: HostReport }) {
   return (
     <Card title="Guards">
       <p class="dim">
-        {holding.length === 0 ? 'No guard holds' : count(holding.length, 'guard holds', 'guards hold')} back a power
+        {holding.length === 0 ? 'No guard blocks' : count(holding.length, 'guard blocks', 'guards block')} a power
         cycle.
       </p>
       <ul class="tight sentences">
@@ -24,7 +24,7 @@ export function Guards({ report }: { report: HostReport }) {
       </ul>
       {passed.length > 0 && (
         <details>
-          <summary>Guards that do not hold ({passed.length})</summary>
+          <summary>Guards that are not blocking ({passed.length})</summary>
           <ul class="tight sentences">{passed.map((guard) => line(guard, 'ok'))}</ul>
         </details>
       )}
