@@ -49,7 +49,7 @@ async function loadWakeOnLan({ hosts, ups }: Configuration): Promise<Assembly['w
   return ({ mac, broadcast, port }) => wakeByPacket(mac, broadcast, port)
 }
 
-/** Creates one probe for each kind that the targets use. */
+/** Creates one probe for each probe type (such as ICMP or TCP) that the targets use. */
 async function createProbes(targets: readonly RoundTarget[]): Promise<Record<string, Probe>> {
   const kinds = new Set(targets.map(({ kind }) => kind))
   const probes = await Promise.all([...kinds].map((kind) => lookUpDriver(REGISTRIES.probes, kind).create()))

@@ -6,16 +6,19 @@ import type { Breadcrumb } from '../ports/journal.ts'
 import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
 
 /**
- * Up to this many breadcrumbs are processed during startup. A cluster of 50 hosts with two supplies each leaves fewer.
+ * The maximum number of breadcrumbs (files that record an outlet left off) to process during startup. It is enough for
+ * 50 hosts with two power supplies each.
  */
 const MAX_AT_START = 100
-/** Larger numbers of breadcrumbs are processed in batches, so that rounds and other work can run in between. */
+/**
+ * Larger numbers of breadcrumb files are processed in batches, so that probe rounds and other work can run in between.
+ */
 const READ_BATCH_SIZE = 50
 const RESTORE_BATCH_SIZE = 20
-/** The next batch waits while this many power operations for breadcrumbs are in progress. */
+/** The next batch is delayed while this many outlets are still being turned back on. */
 const MAX_IN_FLIGHT = 100
 const PAUSE_MS = 250
-/** The next batch starts after this time anyway, so that unresponsive outlets do not block the others. */
+/** The next batch starts after this time at the latest, so that unresponsive outlets do not block the others. */
 const STALLED_MS = 30_000
 const MAX_NAMED = 8
 
@@ -43,7 +46,7 @@ type PendingBreadcrumb = {
 export class BreadcrumbRecovery {
   readonly #parts: Parts
   readonly #closing = new AbortController()
-  /** The pending breadcrumbs in reverse order, so the last one is processed next. */
+  /** The breadcrumb files that are still to be processed. The next one is at the end of the list. */
   #waiting: PendingBreadcrumb[] = []
   /** The number of pending breadcrumbs per device, or undefined until all breadcrumbs have been read. */
   #devices: Map<string, number> | undefined = new Map()
@@ -70,7 +73,7 @@ export class BreadcrumbRecovery {
     return { breadcrumbs: found.toSorted((a, b) => a.offAtWallMs - b.offAtWallMs).map(foundBreadcrumb) }
   }
 
-  /** Reports whether the watchdog may have left an outlet of this device off that no power operation covers yet. */
+  /** Reports whether this device may have an outlet that the watchdog left off and has not started to turn back on. */
   concerns(device: string): boolean {
     return this.#devices === undefined || (this.#devices.get(device) ?? 0) > 0
   }

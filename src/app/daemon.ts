@@ -53,11 +53,11 @@ export type DaemonParts = {
   readonly breadcrumbs: BreadcrumbFolder
   readonly assembly: Assembly
   readonly nodeAccess?: ClientsParts['nodeAccess']
-  /** This class is loaded only if `pair` is configured. */
+  /** The class for multi-instance operation, which is imported only if `pair` is configured. */
   readonly PairService?: typeof PairService
   /** Reads the configuration again, and returns either the new components or the reason for rejecting it. */
   readonly reassemble: (signal: AbortSignal) => Promise<Reassembled>
-  /** Is called when the process must exit so that its supervisor restarts it. */
+  /** Called when the process must exit so that its supervisor restarts it. */
   readonly onFatal: (sentence: string) => void
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
 }
@@ -66,7 +66,9 @@ export type Reassembled = Result<{ assembly: Assembly; note: string }>
 
 type PreparedReload = Result<{ assembly: Assembly; note: string; senders: Senders; useServices: () => Promise<void> }>
 
-/** At startup, the other services wait at most this long for the first commands to power devices. */
+/**
+ * At startup, loading the other services is delayed by up to this long, so that pending power commands are sent first.
+ */
 const STARTUP_COMMAND_WAIT_MS = 1_000
 const PRUNE_EVERY_MS = 60_000
 const MAX_EVENTS = 10_000
@@ -89,7 +91,9 @@ export class RunningDaemon implements Daemon {
   #probing: Assembly['probing']
   #wakeOnLan: Assembly['wakeOnLan']
   #http: Configuration['http']
-  /** The devices of a new configuration, which are held back until no power operation uses the old ones. */
+  /**
+   * The power devices from a reloaded configuration. Each replaces its predecessor once no power operation is using it.
+   */
   #pendingDevices: PowerDevice[] = []
   #pruneTimer: NodeJS.Timeout | undefined
   readonly #stopping = new AbortController()
@@ -187,33 +191,35 @@ export class RunningDaemon implements Daemon {
   }
 
   start(storeLost: string | undefined): void {
-    // With several instances, etcd is consulted before any outlet is turned on because of a breadcrumb.
+    // With several instances, local breadcrumb files are not acted on until the shared state in etcd has been checked.
     const { breadcrumbs, unreadBreadcrumbs } =
       this.pair === undefined ? this.#breadcrumbRecovery.begin() : { breadcrumbs: [] }
     this.#engine.start(breadcrumbs, storeLost, unreadBreadcrumbs)
-    // Starting the engine stores a power operation for each outlet that was left off. This input sends their first
-    // commands before anything else runs.
+    // Starting the engine creates a power operation for each outlet that was left off. Waking the engine sends their
+    // first commands before anything else runs.
     this.#engine.feed({ kind: 'wake' })
-    // Both a reload and a stop wait until the services have started.
+    // Reloading and stopping both wait on this promise, so neither can run before the services have started.
     this.#reloading = this.#startServices(storeLost)
     this.#running = this.#breadcrumbRecovery.run()
     this.#pruneTimer = setInterval(() => this.#parts.store.prune(), PRUNE_EVERY_MS)
   }
 
   /**
-   * Starts the probe rounds. Call it after all code is loaded, because loading blocks the thread and would use up the
-   * time of the first round.
+   * Starts the probe rounds. Call it after all modules are imported, because importing blocks the event loop and would
+   * make the first round time out.
    */
   watch(): void {
     this.#running = Promise.all([this.#running, this.#rounds.run(), this.#checks.run()])
   }
 
-  /** Resolves when all components are loaded. Turning an outlet back on does not wait for this. */
+  /** Resolves when all components are loaded. Power is restored to outlets without waiting for it. */
   get loaded(): Promise<void> {
     return this.#loading.promise
   }
 
-  /** An import that fails here is an internal error, which ends the process. */
+  /**
+   * Imports and starts the alerting and optional services. A failed import is an internal error and ends the process.
+   */
   async #startServices(storeLost: string | undefined): Promise<void> {
     const { clock, store, assembly, log } = this.#parts
     await this.#queues.commandsDone(AbortSignal.timeout(STARTUP_COMMAND_WAIT_MS))
@@ -232,7 +238,7 @@ export class RunningDaemon implements Daemon {
     })
     this.#alertService.start()
     const useServices = await this.#services.prepare(assembly.configuration)
-    // The services exist from this call on; the API need not wait until they have opened their sockets.
+    // This call installs the services synchronously, so the API can use them without waiting for their sockets to open.
     const started = useServices()
     this.#loading.resolve()
     await started
@@ -370,7 +376,7 @@ export class RunningDaemon implements Daemon {
     }
   }
 
-  /** Reports whether rounds are still running. If they are not, the process must be restarted. */
+  /** Reports whether probe rounds are still running. If they are not, the process must be restarted. */
   roundsAreOnTime(): boolean {
     return this.#rounds.health().lost < LOST_ROUNDS_LIMIT
   }
@@ -379,7 +385,7 @@ export class RunningDaemon implements Daemon {
     return this.#probing.stats()
   }
 
-  /** Reloads the configuration. Requests that arrive during a reload are combined into a single following reload. */
+  /** Reloads the configuration. All requests that arrive during a reload are coalesced into one further reload. */
   reload(): Promise<ReloadAnswer> {
     this.#nextReload ??= this.#reloading.then(() => {
       this.#nextReload = undefined
@@ -414,7 +420,7 @@ export class RunningDaemon implements Daemon {
     return { ok: true, sentence: next.note }
   }
 
-  /** Reads and imports everything before anything changes, so that a reload is all or nothing. */
+  /** Reads the configuration and imports all modules before anything is changed, so that a reload is atomic. */
   async #prepareReload(): Promise<PreparedReload> {
     try {
       const next = await this.#parts.reassemble(this.#stopping.signal)
@@ -445,7 +451,7 @@ export class RunningDaemon implements Daemon {
       try {
         listener(event)
       } catch (error) {
-        // A failing listener must not prevent the effects of the decision from running.
+        // An exception in an event listener must not prevent the engine from running its side effects.
         process.emitWarning(`A listener failed: ${messageOf(error)}`)
       }
     }
@@ -454,8 +460,8 @@ export class RunningDaemon implements Daemon {
   }
 
   /**
-   * Swaps in the new devices that no power operation uses. An operation keeps the device that it started with, so that
-   * a reload cannot send its ON to a different device.
+   * Replaces the power devices that are not in use. A running power operation keeps its original device, so that a
+   * reload cannot redirect its power-on command to another one.
    */
   async #replaceIdleDevices(): Promise<void> {
     const used = new Set(

@@ -96,7 +96,10 @@ export class OptionalServices {
     }
   }
 
-  /** Runs the audit. Without a cluster, a temporary service still audits the watchdog's own alert path. */
+  /**
+   * Runs the audit. If no cluster is configured, a temporary service is created so that alert delivery is still
+   * audited.
+   */
   async audit(): Promise<readonly AuditFinding[]> {
     const service = this.#proxmox ?? (await this.#createProxmox(this.#configuration))
     return service.audit()
@@ -117,7 +120,7 @@ export class OptionalServices {
     return this.#patching?.log.runs ?? []
   }
 
-  /** Is called when this instance starts or stops leading, or starts or stops notifying on its own. */
+  /** Called when this instance gains or loses leadership, or starts or stops sending notifications without a leader. */
   roleChanged(): void {
     this.#proxmox?.roleChanged()
   }
@@ -140,7 +143,10 @@ export class OptionalServices {
     return this.#clients
   }
 
-  /** A cluster that was removed may have left alerts to resolve, or a node watchdog that is still disarmed. */
+  /**
+   * Reports whether the Proxmox service is needed. Even after a cluster is removed, its alerts may need to be resolved
+   * or a node's watchdog re-armed.
+   */
   #needsProxmox({ proxmox, netconsole }: Configuration): boolean {
     if (proxmox.length > 0 || netconsole !== undefined) return true
     const { state } = this.#parts
@@ -155,7 +161,10 @@ export class OptionalServices {
     return new ClusterService({ ...this.#parts, configuration, clients, patchRuns: () => this.patchRuns() })
   }
 
-  /** The service is also created for a run whose configuration was removed, so that the run can still be aborted. */
+  /**
+   * Creates the update service. It is needed even if `updates` was removed from the configuration during a run, so that
+   * the run can be aborted.
+   */
   async #createUpdates({ updates }: Configuration): Promise<UpdateLoop | undefined> {
     if (updates === undefined && liveRun(this.#parts.state()) === undefined) return undefined
     const { createUpdateService } = await import('./updates/update-service.ts')

@@ -65,7 +65,9 @@ export const REGISTRIES: Registries = {
   },
 }
 
-/** Returns the driver with the given name. It throws for an unknown name, which the schema never admits. */
+/**
+ * Returns the driver with the given name. It throws if the name is unknown, which configuration validation rules out.
+ */
 export function lookUpDriver<Driver>(drivers: Readonly<Record<string, Driver>>, name: string): Driver {
   const driver = drivers[name]
   if (driver === undefined) throw new TypeError(`no driver ${name} is registered`)

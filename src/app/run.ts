@@ -25,11 +25,14 @@ export type RunOptions = {
   readonly env: NodeJS.ProcessEnv
 }
 
-/** A stop waits this long for outlets to be turned back on. It must be less than TimeoutStopSec in the systemd unit. */
+/**
+ * A graceful shutdown waits this long for outlets to be turned back on. It must be less than TimeoutStopSec in the
+ * systemd unit.
+ */
 const STOP_WITHIN_MS = 150_000
 /**
- * A shutdown that hangs is cut off after this time. Outlets that are still off remain recorded in the state and in
- * breadcrumbs.
+ * The process is forced to exit if the shutdown takes longer than this. Outlets that are still off remain recorded on
+ * disk.
  */
 const FORCE_EXIT_MS = STOP_WITHIN_MS + 20_000
 /** The process is forced to exit if it is still alive this long after everything has been closed. */

@@ -91,7 +91,10 @@ export async function startDaemon(options: StartOptions): Promise<Started | Star
   return serve(options, configuration, daemon, store, locked.lock)
 }
 
-/** Reports whether the configuration is empty. A dead man's switch and a relay do not need any hosts. */
+/**
+ * Reports whether the configuration gives the watchdog nothing to do. Receiving heartbeats or relaying alerts counts as
+ * work even without hosts.
+ */
 function hasNothingToDo({ hosts, alerting }: Configuration): boolean {
   return hosts.length === 0 && alerting.expectations.length === 0 && alerting.hooks === undefined
 }
@@ -99,8 +102,8 @@ function hasNothingToDo({ hosts, alerting }: Configuration): boolean {
 const UNUSABLE_DIRECTORY_CODES: readonly StoreFailure['code'][] = ['permission', 'read-only', 'not-a-directory']
 
 /**
- * Explains why the state directory is unusable. If it holds no state, the setting is wrong and a retry cannot help. If
- * it holds a state, the disk is at fault and the supervisor should retry.
+ * Explains why the state directory is unusable. If it contains no state, the setting is wrong and a retry cannot help.
+ * Otherwise the disk is at fault and the supervisor should retry.
  */
 function directoryRefusal({ code, sentence }: StoreFailure, configuration: Configuration): StartRefusal {
   const { stateDirectory } = configuration
@@ -139,8 +142,8 @@ type FoundState = {
 }
 
 /**
- * Describes any loss of state, which an operator must review as with a corrupt file. Unreadable rows may have held a
- * budget or a pin, and breadcrumbs without a state mean that their power operations were lost.
+ * Describes any loss of stored state, so that an operator can review it. Unreadable rows may have held power cycle
+ * counts or pinned device identities. Breadcrumb files without a database mean that running power operations were lost.
  */
 function describeStateLoss(
   found: FoundState,
@@ -200,7 +203,8 @@ function toReloadResult(loaded: LoadResult): ReloadedConfiguration {
 
 async function reassemble(loaded: ReloadedConfiguration, running: Configuration, clock: Clock): Promise<Reassembled> {
   if (!loaded.ok) return loaded
-  // The listener keeps its original settings, and the audit must see those. Access rules change immediately.
+  // The HTTP listener keeps its original settings until a restart, so the audit must check those. Access rules change
+  // immediately.
   const { listen, port, tls } = running.http
   const configuration = {
     ...loaded.configuration,
@@ -220,8 +224,8 @@ async function reassemble(loaded: ReloadedConfiguration, running: Configuration,
 }
 
 /**
- * Starts the HTTP server and the rounds. A port that cannot be opened is reported and retried, and monitoring
- * continues.
+ * Starts the HTTP server and the probe rounds. If the port cannot be opened, the error is reported and monitoring
+ * continues while it is retried.
  */
 async function serve(
   options: StartOptions,

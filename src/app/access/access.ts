@@ -9,7 +9,10 @@ type AccessParts = Pick<LoginParts, 'clock' | 'log'> & {
   readonly record: Access['record']
 }
 
-/** This wait is long enough for a `users` command to commit, and too short to delay a probe round. */
+/**
+ * The wait for the database lock is long enough for a `users` command to commit, but short enough not to delay a probe
+ * round.
+ */
 const STORE_WAIT_MS = 50
 
 /** Creates the access control of the HTTP server. The login code and its store are loaded on first use. */

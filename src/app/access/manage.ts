@@ -8,7 +8,9 @@ import { failureOf, type StoreResult } from '../../store/failure.ts'
 
 export const MIN_PASSWORD_LENGTH = 8
 export const MAX_PASSWORD_LENGTH = 1024
-/** An account name must be short enough to fit, with its prefix, into the `by` field of an order. */
+/**
+ * An account name must be short enough to fit, with its prefix, into the `by` field that records who issued a command.
+ */
 const ACCOUNT_NAME = /^[A-Za-z0-9][\w.@-]{0,47}$/
 const STORE_WAIT_MS = 5_000
 
@@ -75,8 +77,8 @@ function checkPassword(password: string) {
 }
 
 /**
- * Runs `use` on the account store. Root first switches to the owner of the directory, so that the service can open the
- * files that are created, and a symlink planted by the service cannot redirect root elsewhere.
+ * Runs `use` on the account store. When run as root, it first switches to the owner of the directory. That way the
+ * service can open any new files, and cannot use a symlink to make root write elsewhere.
  */
 function withAccounts<Value>(directory: string, use: (store: AccountFile) => StoreResult<Value>): StoreResult<Value> {
   const store = new AccountFile(directory, STORE_WAIT_MS)

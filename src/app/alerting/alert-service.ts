@@ -24,10 +24,10 @@ export type AlertServiceParts = {
   readonly store: AlertStore
   readonly configuration: AlertingConfiguration
   readonly senders: Senders
-  /** The base address of the page, to which notifications link. */
+  /** The base URL of the status page, which notifications link to. */
   readonly pageUrl?: string
   readonly reminds?: AlertPathParts['reminds']
-  /** Sends an input to the core. */
+  /** Sends an input to the core state machine. */
   readonly feed: (input: Input) => void
   readonly state: () => State
   readonly health: () => { readonly lostRounds: number; readonly storeOk: boolean }
@@ -41,7 +41,7 @@ export type Senders = {
   readonly peer: RelayPeer | undefined
 }
 
-/** Imports and creates the senders that are configured. Nothing is sent yet. */
+/** Imports and creates the configured channels, heartbeat senders and relay client, without sending anything. */
 export async function loadSenders(configuration: AlertingConfiguration, pace: number): Promise<Senders> {
   const { relay } = configuration
   const [channels, heartbeats, peer] = await Promise.all([
@@ -52,10 +52,13 @@ export async function loadSenders(configuration: AlertingConfiguration, pace: nu
   return { channels, heartbeats, peer }
 }
 
-/** The interval at which dead letters are counted, so that their alert resolves once they are gone. */
+/**
+ * The interval at which undeliverable notifications are counted, so that the alert about them resolves once they are
+ * gone.
+ */
 const DEAD_LETTER_CHECK_MS = 60_000
 
-/** Builds the alert path and the heartbeats from the configuration, and updates them on each reload. */
+/** Sets up alert delivery and heartbeats from the configuration, and updates them on each reload. */
 export class AlertService {
   readonly path: AlertPath
   readonly #parts: AlertServiceParts
@@ -164,8 +167,8 @@ export class AlertService {
   }
 
   /**
-   * Tracks which channels have dead letters, including letters from before a restart, which the alert path does not
-   * report.
+   * Tracks which channels have undeliverable notifications. This includes those from before a restart, which are not
+   * reported again.
    */
   #checkDeadLetters(): void {
     for (const { channel, dead } of this.path.status().channels) {
@@ -175,7 +178,7 @@ export class AlertService {
   }
 }
 
-/** Returns the settings of the alert path that a reload replaces. */
+/** Returns the alert delivery settings that can change on a reload. */
 function pathSettings(configuration: AlertingConfiguration, { channels, peer }: Senders, pageUrl: string | undefined) {
   const { notifiers, policies } = channels
   return {

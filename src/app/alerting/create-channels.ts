@@ -8,10 +8,10 @@ import { driverOfUrl, UrlNotifier } from './url-notifier.ts'
 
 export type Channels = { readonly notifiers: readonly Notifier[]; readonly policies: readonly ChannelPolicy[] }
 
-/** This rate is slow enough for any service. It applies to a channel whose URL cannot be read yet. */
+/** This rate limit is low enough for any service. It applies to a channel whose URL cannot be read yet. */
 const CONSERVATIVE_RATE: Rate = { burst: 1, refillMs: 5_000 }
 
-/** Creates the configured channels without sending anything. `pace` is the speed of the alert path's clock. */
+/** Creates the configured channels without sending anything. `pace` is the speed of the clock relative to real time. */
 export async function createChannels(configured: readonly ChannelConfiguration[], pace: number): Promise<Channels> {
   const created = await Promise.all(configured.map(create))
   return {

@@ -7,14 +7,14 @@ import { type AlertingStatus, configuredChannels } from '../../ports/alerting.ts
 export type HealthSources = {
   readonly state: State
   readonly now: At
-  /** The number of consecutive rounds that could not start. */
+  /** The number of consecutive probe rounds that could not start. */
   readonly lostRounds: number
   readonly storeOk: boolean
   readonly status: AlertingStatus
   readonly waiting: ReturnType<AlertStore['oldestWaiting']>
-  /** The interval between drills, or 0 if drills are not configured. */
+  /** The interval between alert delivery drills, or 0 if drills are not configured. */
   readonly drillEveryMs: number
-  /** The wall-clock time since which drills have been enabled. */
+  /** The wall-clock time at which alert delivery drills were enabled. */
   readonly drillsSinceMs: number
 }
 

@@ -4,7 +4,7 @@ import type { AlertObservation } from '../../engine/alerting/parts.ts'
 
 type AlertChange = { readonly name: ObservedName; readonly holds: boolean }
 
-/** Maps each observation of the alert path to the watchdog alert that it fires or resolves. */
+/** Maps each alert delivery event, such as a failing channel, to the watchdog alert that it fires or resolves. */
 const ALERT_CHANGES: Readonly<Partial<Record<AlertObservation['code'], AlertChange>>> = {
   'channel-failing': { name: 'WatchdogChannelFailing', holds: true },
   'channel-works': { name: 'WatchdogChannelFailing', holds: false },
@@ -16,7 +16,10 @@ const ALERT_CHANGES: Readonly<Partial<Record<AlertObservation['code'], AlertChan
   'drill-passed': { name: 'WatchdogDrillFailed', holds: false },
 }
 
-/** Converts an observation to an input of the core. Returns undefined if the observation is only logged. */
+/**
+ * Converts an alert delivery event to an input for the core state machine. Returns undefined if the event is only
+ * logged.
+ */
 export function observedInput({ code, sentence, channel }: AlertObservation): Input | undefined {
   const meaning = ALERT_CHANGES[code]
   if (meaning === undefined) return undefined

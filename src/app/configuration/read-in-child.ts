@@ -16,9 +16,9 @@ type ReaderReply = { readonly addedEnv: Readonly<Record<string, string>> } & Res
   secrets: readonly Path[]
 }>
 
-/** Reading 20,000 hosts takes half a minute on a small machine. */
+/** The timeout is generous because parsing a configuration with 20,000 hosts takes half a minute on a small machine. */
 const MAX_READ_MS = 300_000
-/** Reading 20,000 hosts with two power supplies each takes half of this heap. */
+/** The heap limit is twice what is needed to parse 20,000 hosts with two power supplies each. */
 const MAX_HEAP_MIB = 1_024
 const MAX_PROBLEMS = 8
 const MAX_PROBLEM_CHARACTERS = 400
@@ -32,7 +32,7 @@ const NODE_FLAGS = [
 ]
 
 /**
- * Reads the configuration in a child process, so that a large or slow file never delays a round and its memory is
+ * Reads the configuration in a child process, so that a large or slow file never delays a probe round and the memory is
  * released afterwards. Variables from the service's environment file are added to `env`.
  */
 export function readInChildProcess(

@@ -9,7 +9,7 @@ function raiseOomScore(): void {
   try {
     writeFileSync('/proc/self/oom_score_adj', '900')
   } catch {
-    // This is best effort, because not every system has the file.
+    // Errors are ignored, because oom_score_adj does not exist on every system.
   }
 }
 

@@ -23,7 +23,7 @@ export function addServiceEnvironment(file: string, env: NodeJS.ProcessEnv): voi
   for (const [name, value] of readEnvironmentFile(text)) env[name] ??= value
 }
 
-/** Describes the part of the service's environment file that looks correct but that systemd ignores, if any. */
+/** Describes any part of the service's environment file that systemd would silently ignore. */
 export function environmentTrouble(): { readonly file: string; readonly words: string } | undefined {
   try {
     const words = ignoredBySystemd(readFileSync(SERVICE_ENVIRONMENT))

@@ -70,7 +70,8 @@ export class ImageService {
     const { news, memory } = newsOf(report, this.#stored?.memory ?? EMPTY_IMAGE_MEMORY)
     for (const each of news) {
       feed({ kind: 'noted', ...each })
-      // Notices with the same name are distinguished only by their timestamps.
+      // The delay gives each notification a distinct timestamp, which is all that distinguishes those with the same
+      // name.
       await clock.sleep(5)
     }
     // The result is stored last, so that a crash causes a duplicate notification rather than a lost one.

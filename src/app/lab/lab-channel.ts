@@ -2,7 +2,10 @@ import { writeFileSync } from 'node:fs'
 import { ChannelServer } from '../../lab/servers/channels/channel-server.ts'
 import { DiscordEmulator } from '../../lab/servers/channels/discord.ts'
 
-/** The commands for the lab's channel, each with the server mode that it sets and the message that confirms it. */
+/**
+ * The commands that control the lab's Discord emulator, each with the server mode that it sets and a confirmation
+ * message.
+ */
 export const CHANNEL_COMMANDS = {
   'discord-down': ['reset', 'Discord is down: it resets every connection.'],
   'discord-ratelimit': ['ratelimit', 'Discord now rejects every message with a rate limit error.'],
@@ -29,7 +32,7 @@ export class LabChannel {
     return new LabChannel(manners, await ChannelServer.open(manners, address))
   }
 
-  /** Writes the webhook URL to a file. The whole URL is a secret. */
+  /** Writes the webhook URL to a private file, because the URL is a secret. */
   writeWebhook(file: string): void {
     writeFileSync(file, `${this.#server.url}${this.#discord.path}\n`, { mode: 0o600 })
   }
@@ -44,7 +47,7 @@ export class LabChannel {
     return { ok: true, sentence }
   }
 
-  /** Reports each message as it arrives. Returns a function that stops this. */
+  /** Calls `report` for each new or edited message. Returns a function that unsubscribes. */
   onArrival(report: (arrival: ChannelUpdate) => void): () => void {
     return this.#server.watch(() => {
       for (const { id, content, embeds } of this.#discord.messages) {

@@ -112,10 +112,11 @@ function proxmoxSection(lab: Lab, tokenFile: string): string[] {
             `  - cluster: ${nodeHosts[0]?.cluster}`,
             `    token: { id: "${LAB_API_TOKEN.id}", secret: { file: ${tokenFile} } }`,
             `    tls: { fingerprint: "${new X509Certificate(LAB_CERTIFICATE).fingerprint256}" }`,
-            // This is lab time: one real second at full speed, and longer when a busy machine slows the lab down.
+            // The timeout is in simulated time. It equals one real second at full speed, and more if the lab runs
+            // slower.
             '    timeout: 30s',
-            // The lab's watchdog never runs ssh. If a command uses this configuration, it has no key and reaches only
-            // the lab.
+            // The watchdog never runs ssh in the lab. If a CLI command uses these settings, it has no key and can reach
+            // only the lab's addresses.
             `    ssh: { keyFile: /dev/null, port: ${nodeHosts[0]?.bannerPort} }`,
             '    endpoints:',
             ...nodeHosts.map(({ name, address, httpsPort }) => {

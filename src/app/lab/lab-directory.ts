@@ -24,7 +24,7 @@ export type RunningLabs = {
 
 /**
  * Finds the current user's labs that accept connections on the given socket. It never connects to a socket that another
- * user may have put in a lab's place.
+ * user could have planted.
  */
 export async function runningLabs(
   env: NodeJS.ProcessEnv,

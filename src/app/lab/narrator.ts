@@ -6,7 +6,7 @@ import type { ChannelUpdate } from './lab-channel.ts'
 export type LabelledRow = readonly [name: string, words: string]
 
 type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'magenta' | 'cyan'
-/** The command line supplies the colours, because it escapes every control sequence that it did not make itself. */
+/** A function that colours text. The CLI provides it, because the CLI escapes all control sequences except its own. */
 export type Paint = (style: Style | undefined, text: string) => string
 
 /** If fewer columns than this are left for a description, it is printed below its name. */
@@ -35,19 +35,21 @@ const SUCCESS_EVENTS = new Set([
   'power-mains-back',
 ])
 
-/** Reports whether the event only says that a host is not power-cycled again while it boots, which is expected. */
+/** Reports whether the event only says that a booting host will not be power-cycled again, which is expected. */
 function isExpectedRefusal({ code, guards }: Event): boolean {
   return code === 'refused' && guards?.some((guard) => guard === 'boot-grace' || guard === 'cycle-in-flight') === true
 }
 
-/** Removes the list of probes and their errors from a sentence. `events` and `explain` still show it. */
+/**
+ * Removes the list of probes and their errors from a message. The `events` and `explain` commands still show the list.
+ */
 function withoutProbes(sentence: string): string {
   return sentence.replace(/(?:: | \()(?:tcp|https?):\d+: .*/, '.')
 }
 
-/** Prints one line per event, with a timestamp in lab time. */
+/** Prints one line per event, with a timestamp in simulated time. */
 export class Narrator {
-  /** The tour turns this off, because an edit of a message adds nothing to its story. */
+  /** Whether edits of Discord messages are printed. The guided tour hides them to keep its output short. */
   showsEdits = true
   readonly #write: (text: string) => void
   readonly #paint: Paint
@@ -128,7 +130,7 @@ export class Narrator {
   }
 }
 
-/** Formats lab time as `mm:ss`. */
+/** Formats the elapsed simulated time as `mm:ss`. */
 function formatElapsed(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000))
   const minutes = Math.floor(seconds / 60)

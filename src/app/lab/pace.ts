@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 
-/** Lab seconds per real second on a machine that is fast enough. At this speed the tour takes half a minute. */
+/** The number of simulated seconds per real second at full speed. At this speed the guided tour takes half a minute. */
 const FULL_PACE = 30
 /**
  * The lab runs at full speed if an empty Node process finishes within this time. On an idle machine it takes 30 to 90
@@ -15,7 +15,7 @@ export async function paceOfMachine(): Promise<number> {
   return Math.round(FULL_PACE / (await measureSlowdown(FULL_PACE_START_MS)))
 }
 
-/** Scales a real-time timeout so that it stays the same in lab time when the lab runs below full speed. */
+/** Scales up a real-time timeout when the lab runs below full speed, so that it stays the same in simulated time. */
 export function scaleTimeout(pace: number, atFullPaceMs: number): number {
   return Math.round(atFullPaceMs * clampSlowdown(FULL_PACE / pace))
 }

@@ -33,10 +33,10 @@ import { type TourOutcome, tour } from './tour.ts'
 
 export type LabRunOptions = {
   readonly env: NodeJS.ProcessEnv
-  /** Lab seconds per real second. The default depends on the speed of the machine. */
+  /** The number of simulated seconds per real second. The default depends on the speed of the machine. */
   readonly pace?: number
   readonly strip: StripKind
-  /** Whether to play the tour. Without it, the lab waits for commands from another terminal. */
+  /** Whether to run the guided tour. Without it, the lab waits for commands from another terminal. */
   readonly tour: boolean
   /** Whether to keep running after the tour, until interrupted. */
   readonly stay: boolean
@@ -47,7 +47,10 @@ export type LabRunOptions = {
 
 export type LabRunResult = Result<unknown, CodedFailure<'cannot-start' | 'tour-failed'>>
 
-/** Starts the lab on loopback, runs the real watchdog against it, plays the tour, and then cleans up. */
+/**
+ * Starts the simulated lab on loopback addresses, runs the real watchdog against it, runs the guided tour, and then
+ * cleans up.
+ */
 export async function runLab(options: LabRunOptions): Promise<LabRunResult> {
   const interrupted = new AbortController()
   const stopListening = onStopSignals(

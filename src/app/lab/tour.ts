@@ -17,7 +17,7 @@ type Tour = {
 }
 
 const HUNG_HOST = 'pve3'
-/** The tour fails if a step takes longer than this in lab time. No step should come close. */
+/** The tour fails if a step takes longer than this in simulated time. Normal steps are much shorter. */
 const STEP_TIMEOUT_MS = 40 * 60_000
 
 /** Hangs one host and waits until the watchdog has detected it, power-cycled it and seen it recover. */
@@ -27,7 +27,7 @@ export async function tour(tour: Tour): Promise<TourOutcome> {
   tour.narrator.showsEdits = false
   try {
     if (!(await waitUntilAllUp(tour))) return stopTour(tour)
-    // The start-up grace has to pass before anything may be switched.
+    // The watchdog does not switch any outlet until its startup grace period has passed.
     await tour.clock.sleep(60_000, tour.signal)
     if (tour.signal.aborted) return 'interrupted'
     await tour.lab.act({ kind: 'hang', host: HUNG_HOST })

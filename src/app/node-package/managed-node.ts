@@ -13,7 +13,7 @@ import { settingsFile } from './settings-file.ts'
 
 export type PackageCommand = 'install' | 'configure' | 'remove'
 
-/** A failure on a node. `code` is set if SSH failed. */
+/** The failure of an operation on a node. `code` is set if SSH failed. */
 export type NodeFailure = Failure<{ code?: string }>
 
 export type Change = {
@@ -39,7 +39,7 @@ export class ManagedNode {
     this.name = name
   }
 
-  /** Works out the change that `verb` would make, without applying it. */
+  /** Computes the changes that the given command would make, without applying them. */
   async plan(verb: PackageCommand): Promise<Result<Change, NodeFailure>> {
     const looked = await this.#inspect()
     if (!looked.ok) return looked
@@ -126,7 +126,7 @@ function packageDiff({ state, version, sums }: InstalledPackage): string[] {
       .filter(([path, sum]) => sums.get(path) !== sum)
       .map(([path]) => `${sums.has(path) ? '~' : '+'} ${path}`),
   ]
-  // The version of a package built between two releases has its commit after a `+`.
+  // Development builds append `+` and the commit hash to the version, so that suffix is ignored.
   if (state === 'installed' && version?.split('+')[0] === VERSION && files.length === 0) return []
   return [`  package ${PACKAGE} ${sums.size === 0 ? '' : `${version} -> `}${VERSION}`, ...files]
 }

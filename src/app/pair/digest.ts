@@ -35,7 +35,7 @@ function partsOf(section: string, value: unknown): [string, unknown][] {
   if (Array.isArray(value) && value.length <= MAX_NAMED_ENTRIES) {
     return value.map((entry, index) => [`${section}.${entry.name ?? entry.cluster ?? index}`, entry])
   }
-  // `ups` is compared as a whole, because its fields do not match its keys in the file.
+  // The `ups` section is compared as a whole, because its parsed fields differ from the keys in the configuration file.
   if (!isRecord(value) || section === 'ups') return [[section, value]]
   const fields = Object.entries(value).filter(([field]) => !MACHINE_SPECIFIC_KEYS.test(field))
   return fields.map(([field, part]) => [`${section}.${keyOf(field)}`, part])

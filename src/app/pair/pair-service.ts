@@ -27,11 +27,11 @@ export type PairServiceParts = Pick<PairParts, 'clock' | 'breadcrumbs' | 'queues
   readonly log: (level: 'info' | 'warn', sentence: string) => void
 }
 
-/** The number of rounds over which probe loss is measured. */
+/** The number of probe rounds over which packet loss is measured. */
 const LOSS_ROUNDS = 20
 const INCIDENT_PAGE = 500
 
-/** Connects etcd, the store and the alert path to the leader election when several instances run. */
+/** Connects leader election to etcd, the local store and alert delivery when several instances run. */
 export class PairService {
   readonly pair: Pair
   readonly #parts: PairServiceParts
@@ -77,8 +77,7 @@ export class PairService {
   }
 
   /**
-   * Backs up the state of an instance that has run alone so far, because it is replaced if another instance wrote to
-   * etcd first.
+   * Backs up the local state when a standalone instance first joins a pair, because the state in etcd may replace it.
    */
   async #backUpStandaloneState(): Promise<void> {
     const { configuration, store, state, log } = this.#parts

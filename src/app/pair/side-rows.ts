@@ -9,7 +9,9 @@ import type { AlertRows, AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 
 const SILENCES = rowKey('silences', '')
-/** End times closer together than this are treated as equal, because converting between clocks is not exact. */
+/**
+ * The end times of two silences count as equal if they differ by less than this, because clock conversion is not exact.
+ */
 const END_TIME_TOLERANCE_MS = 1_000
 
 type SharedSilence = Pick<Silence, 'matchers' | 'by' | 'comment'> & { readonly endsAt: At }

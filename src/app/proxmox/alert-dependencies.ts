@@ -19,7 +19,7 @@ const IMAGE_VARIABLE = 'PROXMOX_WATCHDOG_IMAGE'
 
 type UnresolvedDependency = Pick<AlertingDependency, 'what' | 'name'> & { readonly hosts: readonly string[] }
 
-/** Collects what the delivery of the watchdog's own alerts depends on, and resolves the host names involved. */
+/** Lists the services that alert delivery depends on, and resolves their host names. */
 export async function gatherAlertDependencies(
   configuration: Configuration,
   nowMs: number,

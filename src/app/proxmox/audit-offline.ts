@@ -26,7 +26,8 @@ export async function auditOffline(configuration: Configuration): Promise<readon
     if (configured.length > 0) await matching.resolve()
     for (let waited = 0; waited < LIMIT_MS && !watches.every(hasInitialData); waited += STEP_MS)
       await clock.sleep(STEP_MS)
-    // Guest settings can be read only once the guests are listed. They are needed for the guest that runs the watchdog.
+    // The guest configurations can be read only after the guests have been listed. The audit needs them to check the
+    // guest that runs the watchdog.
     await Promise.all(watches.map((watch) => watch.refresh(['guests'])))
     return audit(await gatherAudit({ configuration, clock, watches, shells, matching, disarmed: [] }))
   } finally {

@@ -14,7 +14,7 @@ export type EndpointCheck = {
   readonly ok: boolean
   /** The name of the node, if any response included it. */
   readonly node?: string
-  /** This is false for a cluster member that has no configured endpoint. */
+  /** Whether the node was contacted. It is false for a cluster member that has no configured endpoint. */
   readonly asked: boolean
   readonly code?: string
   /** The problems and remarks, one sentence each. */
@@ -37,7 +37,10 @@ export type EndpointCheckResult = {
   readonly permissions?: Permissions
 }
 
-/** The journals of several nodes can be compared only if their clocks agree. HA itself is far less demanding. */
+/**
+ * The maximum clock offset before a warning is shown. HA tolerates far more, but the journals of different nodes can be
+ * correlated only if their clocks agree.
+ */
 const CLOCK_LIMIT_S = 10
 const CALL = { section: 'check' } as const
 

@@ -19,7 +19,7 @@ export type ClusterCheck = {
   readonly cluster: string
   readonly ok: boolean
   readonly endpoints: readonly EndpointCheck[]
-  /** The list is empty if no endpoint reported the privileges of the token. */
+  /** The privilege check for each feature. The list is empty if no endpoint reported the token's privileges. */
   readonly features: readonly FeatureCheck[]
   /** The commands that grant the missing privileges, to be run as root on a node of the cluster. */
   readonly mend: readonly string[]
@@ -104,7 +104,7 @@ function fixCommands(
   ]
 }
 
-/** Returns a hint for a partly upgraded cluster, in which some nodes know privileges that others do not. */
+/** Returns a hint for a partly upgraded cluster, in which the nodes support different sets of privileges. */
 function mixedVersionHint(endpoints: readonly EndpointCheck[], major: number): string[] {
   const reported = endpoints.filter(({ version }) => version !== undefined)
   const old = reported.filter(({ version }) => majorOf([version]) === major)

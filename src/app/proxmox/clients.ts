@@ -48,13 +48,17 @@ export class Clients {
     this.#createUpdater = (await import('../../clients/ssh/updates/host-updater.ts')).createHostUpdater
   }
 
-  /** Keeps the watches whose settings are unchanged, and returns the others for the caller to close. */
+  /**
+   * Applies a new list of clusters. Clients whose settings are unchanged are kept, and obsolete ones are returned for
+   * the caller to close.
+   */
   use(clusters: readonly ConfiguredCluster[]): readonly ClusterWatch[] {
     const before = this.#watches
     this.#clusters = clusters
     this.#watches = new Map(
       clusters.map(({ settings }) => {
-        // The key contains only references to secrets. A rotated secret takes effect without a new watch.
+        // The key contains references to secrets rather than their values, so rotating a secret does not recreate the
+        // client.
         const key = JSON.stringify(settings)
         return [key, before.get(key) ?? watchCluster(settings, { clock: this.#parts.clock, random: Math.random })]
       }),

@@ -35,8 +35,8 @@ export class ClusterService {
   readonly #parts: ClusterServiceParts
   readonly #clients: Clients
   /**
-   * The monitor is created after the first watches, because without clusters it would resolve the alerts of an earlier
-   * process.
+   * The monitor is created only after the cluster clients exist. Otherwise it would see no clusters and resolve the
+   * alerts from before the restart.
    */
   #monitor: ClusterMonitor | undefined
   readonly #clues: NodeClues
@@ -97,7 +97,8 @@ export class ClusterService {
   }
 
   /**
-   * Sends the observations to the core again after a role change, because it did not keep those from the previous role.
+   * Reports all observations again after a leadership change, because the core discarded those made in the previous
+   * role.
    */
   roleChanged(): void {
     this.#guests.roleChanged()
@@ -232,7 +233,10 @@ function hostsOutOfService(state: State): readonly string[] {
 type Fence = NonNullable<ExternalFacts['fences']>[string]
 type Reboot = NonNullable<ExternalFacts['reboots']>[string]
 
-/** Collects the fences, reboots and clean shutdowns found in node journals, for the cluster monitor. */
+/**
+ * Collects the fencing events, reboots and clean shutdowns found in node journals, and provides them to the cluster
+ * monitor.
+ */
 class NodeClues {
   readonly #clock: Clock
   readonly #fences = new Map<string, Record<string, Fence>>()

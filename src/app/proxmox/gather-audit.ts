@@ -29,7 +29,10 @@ export type GatherParts = {
   readonly guestTracks?: (cluster: string) => ReadonlyMap<string, GuestTrack> | undefined
 }
 
-/** Each agent that does not reply takes 3 s. VMs that were not reached by then are reported as unknown. */
+/**
+ * The time limit for querying all guest agents, each of which takes 3 s if it does not respond. VMs that were not
+ * reached in time are reported as unknown.
+ */
 const GUESTS_LIMIT_MS = 30_000
 
 /** Collects the input of the audit without changing anything. Data that cannot be read is left out. */

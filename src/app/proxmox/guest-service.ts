@@ -23,7 +23,9 @@ type Parts = Pick<
 
 type Running = { readonly monitor: GuestMonitor; readonly stop: () => Promise<void> }
 
-/** Watches the VMs of each cluster for hangs and resets. A reload keeps the evidence for unchanged clusters. */
+/**
+ * Monitors the VMs of each cluster for hangs and resets. On a reload, the observations of unchanged clusters are kept.
+ */
 export class GuestService {
   readonly commands = new GuestCommands(() => this.#monitors())
   readonly #parts: Parts

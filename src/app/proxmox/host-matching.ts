@@ -41,8 +41,8 @@ export class HostMatching {
   }
 
   /**
-   * Returns the host that corresponds to a node. A node that no view lists is matched by name, because the power
-   * failure plan passes the name of the host in that case.
+   * Returns the configured host that corresponds to a node. An unknown node is matched by name, because the power
+   * failure plan then passes a host name instead of a node name.
    */
   hostOf(cluster: string, node: string, views: ClusterViews | undefined): string | undefined {
     const ips = new Map<string, string | undefined>()

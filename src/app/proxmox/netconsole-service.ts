@@ -10,8 +10,8 @@ export type NetconsoleServiceParts = {
 }
 
 /**
- * Receives the kernel messages of the hosts if netconsole is configured. If the port is in use, only those messages are
- * lost.
+ * Receives kernel messages from the hosts if netconsole is configured. If the port is in use, it logs a warning and the
+ * watchdog runs without them.
  */
 export class NetconsoleService {
   readonly #parts: NetconsoleServiceParts

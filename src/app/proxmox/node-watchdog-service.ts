@@ -47,7 +47,10 @@ export class NodeWatchdogService {
     })
   }
 
-  /** Starts or stops the service, because only the leader continues stored disarm operations. */
+  /**
+   * Starts the service on the leader and stops it on a follower, because only the leader may resume disarming a node's
+   * watchdog.
+   */
   followRole(): void {
     if (this.#parts.gate?.refusal() === undefined) this.disarms.start()
     else void this.disarms.stop()

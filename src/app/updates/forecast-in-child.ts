@@ -8,7 +8,9 @@ const PROGRAM = new URL('./update-forecasting.ts', import.meta.url)
 const MAX_PLAN_MS = 120_000
 const MAX_HEAP_MIB = 512
 
-/** Computes an update plan in a child process, so that rounds, UPS polls and hooks are not blocked. */
+/**
+ * Computes an update plan in a child process, so that probe rounds, UPS polls and incoming webhooks are not blocked.
+ */
 export async function forecastInChildProcess(question: UpdateForecastInput, signal: AbortSignal): Promise<PlanAnswer> {
   const bounds = { timeoutMs: MAX_PLAN_MS, heapMib: MAX_HEAP_MIB, signal }
   const asked = await runInSubprocess<UpdateForecast>(PROGRAM, question, bounds)

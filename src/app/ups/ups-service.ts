@@ -29,7 +29,9 @@ export type UpsServiceParts = {
  */
 const SITE_EVERY_MS = 5_000
 const NUT_TIMEOUT_MS = 5_000
-/** Privileges can change at any time, and missing ones should be found long before a power failure. */
+/**
+ * The token's privileges are rechecked at this interval, so that missing ones are noticed long before a power failure.
+ */
 const PERMISSIONS_EVERY_MS = 10 * 60_000
 
 /** Whether each node has a Wake-on-LAN address, keyed by node name. */
@@ -52,7 +54,7 @@ export class UpsService {
 
   /** Starts polling, or restarts it if the UPS settings have changed. */
   async use(ups: UpsConfiguration | undefined): Promise<void> {
-    // The key contains only references to secrets. A rotated secret takes effect without a restart.
+    // The key contains references to secrets rather than their values, so rotating a secret does not restart polling.
     const settings = ups === undefined ? '' : JSON.stringify({ units: ups.units, pollMs: ups.pollMs })
     if (settings === this.#settings) return
     this.#settings = settings

@@ -1,6 +1,6 @@
 export const HOOK_PATH = '/hooks/alertmanager'
 
-/** Matches host names on private networks, which rarely sit behind a redirect to https. */
+/** Matches host names on private networks, where servers rarely redirect to HTTPS. */
 const PRIVATE_HOST_NAME =
   /(?:^[^.]+|\.(?:local|lan|home|internal|intranet|localdomain|home\.arpa|svc|cluster\.local|test|localhost))$/i
 const IP_ADDRESS = /^(?:\d+\.\d+\.\d+\.\d+|\[.*\])$/

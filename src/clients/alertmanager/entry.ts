@@ -6,7 +6,10 @@ export type YamlSource = {
   position(path: Path, at?: 'key' | 'value'): { readonly line: number; readonly column: number } | undefined
 }
 
-/** The source text of an unquoted scalar other than null. Its type depends on the key that it is used for. */
+/**
+ * The source text of an unquoted scalar other than null. Whether it is a string, number or boolean depends on the
+ * setting.
+ */
 export class UnquotedScalar {
   readonly text: string
 
@@ -72,7 +75,9 @@ export class YamlEntry {
     return this.items().flatMap((item) => item.text() ?? [])
   }
 
-  /** Parses a boolean by YAML 1.1, as Alertmanager does: `yes` and `off` count too, but not in quotes. */
+  /**
+   * Parses a YAML 1.1 boolean as Alertmanager does. Words such as `yes` and `off` are accepted unless they are quoted.
+   */
   flag(): boolean | undefined {
     const text = this.isUnquoted ? (this.text() ?? '') : ''
     if (TRUE.test(text)) return true

@@ -4,7 +4,10 @@ export type Matcher = {
   readonly name: string
   readonly operator: Operator
   readonly value: string
-  /** Tests a label value. It is undefined for an untranslatable expression, and the matcher then never matches. */
+  /**
+   * Tests a label value. It is undefined if the Go regular expression cannot be translated, in which case the matcher
+   * never matches.
+   */
   readonly test?: (value: string) => boolean
 }
 

@@ -4,7 +4,7 @@ import type { FindingCollector } from './grammar/notes.ts'
 import { matcher, parseMatchers } from './matcher.ts'
 import type { Matcher, Operator } from './matcher-types.ts'
 
-/** Replaces an invalid matcher. It never matches, so that its route is not mistaken for a catch-all. */
+/** A placeholder for an invalid matcher. It never matches, so that its route is not mistaken for a catch-all. */
 const NEVER_MATCHES: Matcher = { name: '', operator: '=', value: '' }
 
 /** Parses a list of matchers and reports the invalid ones. */

@@ -19,7 +19,7 @@ export class EtcdStore implements SharedStore {
   readonly #gateway: EtcdGateway
   readonly #prefix: string
   readonly #leaseSeconds: number
-  /** The result of the last read of each set of folders, which allows fetching only the changed values. */
+  /** The last result for each set of key prefixes, which is cached so that only changed values have to be fetched. */
   readonly #cache = new Map<string, { readonly revision: number; readonly found: EntriesByKey }>()
 
   constructor(settings: EtcdSettings) {
@@ -42,7 +42,7 @@ export class EtcdStore implements SharedStore {
 
   async revoke(lease: string): Promise<SharedResult> {
     const answer = await this.#call('lease/revoke', { ID: lease })
-    // A user that lost write access cannot revoke the lease either. The lease then expires by itself.
+    // An etcd user that has lost write access cannot revoke its lease, which then simply expires.
     return answer.ok || answer.code === 'no-lease' || answer.code === 'forbidden' ? { ok: true } : answer
   }
 
@@ -102,7 +102,8 @@ export class EtcdStore implements SharedStore {
 
   async #call(path: string, body: object) {
     const answer = await this.#gateway.call(path, body)
-    // etcd may come back from a backup and reuse the same revisions for different values.
+    // The cache is cleared after a failure, because etcd may be restored from a backup and reuse revisions for
+    // different values.
     if (!answer.ok) this.#cache.clear()
     return answer
   }

@@ -30,7 +30,7 @@ type ImageUsage = {
   readonly image: string
   readonly places: string[]
   readonly parsed: ReturnType<typeof parseReference>
-  /** Why the image may never be pulled. It is set only if that applies to every use of the image. */
+  /** The reason why the image might never be pulled. It is set only if every use of the image has such a reason. */
   doubt?: string
 }
 type ImageVerdict = Omit<CheckedImage, 'image' | 'places'>

@@ -107,7 +107,7 @@ export function updatesOf(tag: string, tags: readonly string[]): Updates {
   const steady = jump < 0 ? higher : higher.slice(0, jump)
   // Many repositories also use dates as tags, and 20250108 is not an update of version 3.
   const isNear = (number: number) => String(number).length <= String(major).length + 1
-  // Build numbers and dates grow in steps of any size.
+  // Build numbers and dates can increase by any amount, so the limit on major version jumps does not apply to them.
   const isCounter = versionOf(tag).length === 1 || major > 9_999
   const newerTag = (isCounter ? higher.filter((each) => isNear(majorOf(each))) : steady).at(-1)?.text
   if (newerTag === undefined) {

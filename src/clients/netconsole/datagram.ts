@@ -4,7 +4,10 @@ export type Datagram =
   | {
       readonly kind: 'extended'
       readonly header: Header
-      /** The message, followed by a newline and its dictionary. A fragment holds only a part of that. */
+      /**
+       * The message text, followed by a newline and the kernel's key-value metadata. A fragment contains only part of
+       * the body.
+       */
       readonly body: Buffer
       /**
        * The byte offset of this fragment and the total size of the body, if the message was too long for one datagram.
@@ -39,7 +42,7 @@ export function readDatagram(bytes: Buffer): Datagram {
   return { ...read, fragment: { offset: Number(fragment[1]), total: Number(fragment[2]) } }
 }
 
-/** Formats the message without its dictionary, as the kernel prints it on a console. */
+/** Formats the message without its key-value metadata, as the kernel prints it on a console. */
 export function textOf({ priority, timeUs }: Header, body: Buffer): string {
   const end = body.indexOf('\n')
   const message = body.subarray(0, end < 0 ? body.length : end).toString('utf8')

@@ -87,7 +87,7 @@ export class NetconsoleSink {
     try {
       socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES)
     } catch {
-      // The system allows only a smaller buffer, which has to do.
+      // If the system does not allow a buffer of this size, the default size is used.
     }
     this.#resolveTimer = setInterval(() => void this.#senders.resolve(), RESOLVE_EVERY_MS)
     void this.#senders.resolve()

@@ -28,7 +28,8 @@ export function listCommands(unit: NutUnit, timeoutMs: number): Promise<NutOutco
 }
 
 /**
- * Runs an instant command and tracks it until the driver accepts it, because upsd only confirms that it forwarded it.
+ * Runs a NUT instant command and polls its status until the driver accepts it, because upsd's response only means that
+ * the command was forwarded.
  */
 export function runCommand(unit: NutUnit, command: string, clock: Clock, timeoutMs: number): Promise<UpsAnswer> {
   return sendTracked(unit, ['INSTCMD', unit.upsName, command], command, clock, timeoutMs)
@@ -46,8 +47,8 @@ export function setVariable(
 }
 
 /**
- * Sets forced shutdown as the primary, which shuts down every client of the UPS. Before 2.8, upsd calls that role
- * MASTER.
+ * Sets the forced shutdown (FSD) flag, which shuts down every client of the UPS. It requires the PRIMARY role, which is
+ * called MASTER before NUT 2.8.
  */
 export async function forceShutdown(unit: NutUnit, timeoutMs: number): Promise<UpsAnswer> {
   const outcome = await withConnection(unit, timeoutMs, async (connection) => {

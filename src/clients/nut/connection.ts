@@ -176,8 +176,8 @@ export class NutConnection {
     this.#ended = why
     this.#socket.removeAllListeners('data')
     this.#signal?.removeEventListener('abort', this.#abort)
-    // The connection is reset, because after a normal close the kernel retransmits and an OFF could arrive minutes
-    // late.
+    // The connection is reset rather than closed, because the kernel would keep retransmitting and a power-off command
+    // could arrive minutes late.
     if (this.#waiting !== undefined && this.#tcp.readyState === 'open')
       this.#tcp.on('error', () => {}).resetAndDestroy()
     this.#socket.destroy()

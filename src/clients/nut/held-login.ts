@@ -10,8 +10,8 @@ const RECONNECT_DELAY_MS = 10_000
 export type LoginState = { readonly held: boolean; readonly refused?: string }
 
 /**
- * Holds a LOGIN on behalf of one host until the host is verified to be off. The primary waits for the logout before it
- * cuts the power. Each login has its own connection, because upsd allows one LOGIN per connection.
+ * Stays logged in to upsd on behalf of one host until the host is confirmed off, because the primary upsmon waits for
+ * all logouts before it cuts the power. Each login has its own connection, since upsd allows one LOGIN per connection.
  */
 export class HeldLogin {
   readonly #closing = new AbortController()

@@ -52,7 +52,7 @@ function quotedWord(line: string, from: number): Word | undefined {
   return undefined
 }
 
-/** upsd never sends a line this long, so a longer one comes from a different server. */
+/** upsd never sends a line this long, so exceeding the limit means that the server is not upsd. */
 const MAX_LINE_CHARACTERS = 64 * 1024
 
 /** Splits a stream of chunks into lines. It returns undefined if a line is too long to come from upsd. */

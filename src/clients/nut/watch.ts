@@ -116,7 +116,10 @@ class NutWatch implements UpsWatch {
     }
   }
 
-  /** Adds any login rejection to a reading. Polling needs no password, so a wrong one shows up only in a login. */
+  /**
+   * Adds the error to a UPS reading if upsd rejected a login. Polling needs no password, so a wrong one would otherwise
+   * go unnoticed.
+   */
   #withLogin(reading: UpsReading): UpsReading {
     const own = [...this.#held].filter(([key]) => key.startsWith(`${reading.ups}/`))
     const loginRefused = own.map(([, login]) => login.state.refused).find((sentence) => sentence !== undefined)

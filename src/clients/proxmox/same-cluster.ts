@@ -19,7 +19,8 @@ export function findForeignEndpoints(reported: readonly EndpointStatus[]): Reado
     if (group === undefined) groups.push([each])
     else group.push(each)
   }
-  // A member whose corosync is down reports no cluster, and must not outvote the other member of a two-node cluster.
+  // Ties go to a named cluster. A node whose corosync is down reports no cluster name, and must not outvote its peer in
+  // a two-node cluster.
   const named = ([first]: EndpointStatus[]) => Number(first?.status.name !== undefined)
   const [main, ...others] = groups.toSorted((a, b) => b.length - a.length || named(b) - named(a))
   const foreign = new Map<string, string>()

@@ -36,12 +36,12 @@ export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
   return { foreign, activeByNode }
 }
 
-/** A node whose status is older than this many polls is no longer preferred for having quorum. */
+/** A node's quorum status is considered stale once it is older than this many poll intervals. */
 const FRESH_POLLS = 2.5
 
 /**
- * Chooses the endpoint that polls the cluster-wide sections. It keeps the previous choice while that has quorum, and
- * otherwise takes the first with quorum. If none has quorum, any responding endpoint is used.
+ * Chooses the endpoint that polls cluster-wide data. It keeps the current endpoint as long as that node has quorum, and
+ * otherwise picks the first one with quorum. If none has quorum, any responding endpoint is used.
  */
 export function chooseClusterWidePoller(
   { activeByNode }: EndpointRoles,

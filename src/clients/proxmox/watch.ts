@@ -194,8 +194,8 @@ class Watch implements WritableCluster {
   }
 
   /**
-   * Orders the endpoints by preference. Responding endpoints come first, led by the node's own and then by those with
-   * quorum.
+   * Orders the endpoints by preference: reachable ones first, and among those the node's own endpoint, followed by
+   * nodes with quorum.
    */
   #endpointsByPreference(node: string | undefined): readonly Endpoint[] {
     const { foreign } = this.#currentRoles()

@@ -78,8 +78,7 @@ function parseResponse({ status, text }: HttpResponse, keys: readonly string[]):
   const parsed = relayResponse.safeParse(body)
   if (!parsed.success) return failure('malformed-answer', 'the response is not from a relay')
   const { states } = parsed.data
-  // The response is untrusted, so only the requested keys are taken from it. A missing key is unknown to the other
-  // relay.
+  // The response is untrusted, so only the requested keys are used. A key that it omits is treated as unknown.
   const answered = keys.map((key) => [key, Object.hasOwn(states, key) ? (states[key] as KeyState) : 'unknown'] as const)
   return { ok: true, states: Object.fromEntries(answered) }
 }

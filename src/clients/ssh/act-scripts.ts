@@ -20,7 +20,8 @@ export const ACT_SCRIPTS: Readonly<Record<NodeCommand, string>> = {
 systemctl mask watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not mask watchdog-mux'
 echo done
 `,
-  // If it receives SIGTERM while it has no clients, watchdog-mux does a magic close, which stops the timer.
+  // If watchdog-mux receives SIGTERM while no HA service is connected, it closes the device with the magic character,
+  // which stops the timer.
   'stop-mux': `${BEGIN}
 pid=$(systemctl show -p MainPID --value watchdog-mux.service 2>/dev/null)
 [ -e /run/watchdog-mux.active ] && refuse 'clients are connected to watchdog-mux: stopping it now would reset the node'
@@ -48,7 +49,7 @@ echo done
 systemctl unmask watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not unmask watchdog-mux'
 echo done
 `,
-  // A marker left behind by a crashed watchdog-mux makes a new one exit immediately.
+  // watchdog-mux exits immediately if a crashed instance left /run/watchdog-mux.active behind.
   'start-mux': `${BEGIN}
 pid=$(systemctl show -p MainPID --value watchdog-mux.service 2>/dev/null)
 [ "\${pid:-0}" -gt 0 ] && { echo done; exit 0; }

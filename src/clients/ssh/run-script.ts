@@ -20,9 +20,9 @@ const REFUSED = 3
 const CONNECTION_FAILED = 255
 
 /**
- * Runs a POSIX shell script on a node, over a connection of its own. The script is the shell's standard input, so a
- * command in it that reads input needs `</dev/null`. To refuse before it has changed anything, a script prints
- * `refused REASON` and exits with 3.
+ * Runs a POSIX shell script on a node over a new SSH connection. The script is sent on standard input, so commands in
+ * it that read input need `</dev/null`. A script can decline to make any change by printing `refused REASON` and
+ * exiting with status 3.
  */
 export async function runScript(
   settings: SshSettings,

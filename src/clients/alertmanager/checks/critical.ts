@@ -6,7 +6,7 @@ import { type Check, CRITICAL, matchingRoutes, receiverEntry } from '../model.ts
 export const checkCriticalDelivery: Check = (model) => {
   const { all, notifying } = matchingRoutes(model, CRITICAL)
   const [first] = all
-  // The check of the root route already reports a missing receiver.
+  // A missing receiver is already reported by the root route check.
   if (first === undefined || first.receiver === '') return []
   if (notifying.length === 0) {
     return [

@@ -20,7 +20,7 @@ export const checkDeadMansSwitch: Check = (model) => {
   const { options, route, root } = model
   const ways = matchingRoutes(model, deadManLabels(options))
   const [first] = ways.all
-  // The check of the root route already reports a missing receiver.
+  // A missing receiver is already reported by the root route check.
   if (first === undefined || first.receiver === '') return []
   if (ways.notifying.length === 0) {
     return [

@@ -88,7 +88,10 @@ function intervalNames({ entry }: Route): YamlEntry[] {
   return ['mute_time_intervals', 'active_time_intervals'].flatMap((key) => entry.get(key).items())
 }
 
-/** Finds routes whose `repeat_interval` equals `group_interval`. They repeat only every second interval. */
+/**
+ * Finds routes whose `repeat_interval` equals `group_interval`, which makes notifications repeat only every other
+ * interval.
+ */
 export const checkRepeatInterval: Check = ({ route }) =>
   flattenRoutes(route)
     .filter(({ entry }) => entry.get('repeat_interval').given || entry.get('group_interval').given)

@@ -52,7 +52,7 @@ export function minuteOf(time: string): number | undefined {
 export function isTimeZoneName(name: string): boolean {
   if (['', 'UTC', 'Local'].includes(name)) return true
   if (!/^[A-Z][A-Za-z0-9_+-]*(?:\/[A-Z][A-Za-z0-9_+-]*)*$/.test(name)) return false
-  // Runs of capital letters occur only in short names such as EST, GMT and EST5EDT.
+  // Three consecutive capital letters are valid only in short time zone names such as EST, GMT and EST5EDT.
   if (/[A-Z]{3}/.test(name) && name.includes('/') && !/\/(?:GMT|UTC|UCT|DumontDUrville)/.test(name)) return false
   try {
     new Intl.DateTimeFormat('en', { timeZone: name })

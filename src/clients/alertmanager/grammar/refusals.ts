@@ -15,7 +15,7 @@ export function validateGrammar(root: YamlEntry): FindingCollector {
   return notes
 }
 
-/** Reports only the highest required version, because it satisfies all the other requirements. */
+/** Reports only the highest Alertmanager version that any setting requires, because it satisfies all the others. */
 export function versionFindings(needs: readonly VersionRequirement[]): AlertmanagerFinding[] {
   const newest = [...needs].sort((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }))[0]
   if (newest === undefined) return []

@@ -25,7 +25,7 @@ const valueProblem = (words: string, remedy: string, code?: FindingCode): ValueP
 const DURATION_HINT = 'Write it with its unit: 30s, 5m, 4h or 1d12h.'
 /** Matches the syntax of Go's `time.ParseDuration`. */
 const GO_DURATION = /^[-+]?(?:0|(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+)$/
-/** These patterns match the numbers of gopkg.in/yaml.v2 (resolve.go). */
+/** These patterns match the number syntax that gopkg.in/yaml.v2 accepts (resolve.go). */
 const INTEGER = /^[-+]?(?:0x[\da-f_]+|0o[0-7_]+|0b[01_]+|\d[\d_]*)$/i
 const NUMBER = /^[-+]?(?:\.\d+|\d+(?:\.\d*)?)(?:e[-+]?\d+)?$/i
 
@@ -83,7 +83,7 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueType>> = {
         'url-invalid',
       )
     }
-    // Older versions send the braces literally.
+    // Alertmanager versions before 0.31 do not expand templates in a URL.
     return { words: 'is a template', remedy: '', since: '0.31' }
   },
   files: (text) =>

@@ -40,7 +40,7 @@ export function imagesInCompose(
     const done = known.get(path)
     if (done !== undefined) return done
     const own = variablesOf([join(dirname(path), '.env')])
-    // Caching this preliminary entry also breaks include cycles.
+    // The file's own variables are cached before recursing, so that an include cycle terminates.
     known.set(path, [new Map(own)])
     const inherited = (users.get(path) ?? []).flatMap(({ path: user, envFiles }) =>
       environmentsOf(user)

@@ -20,7 +20,7 @@ const DOCKERFILE = /^(?:Docker|Container)file(?:[-._].+)?$|(?:^|\.)(?:[Dd]ocker|
 const NOT_A_DOCKERFILE = /\.(?:dockerignore|md|ya?ml)$/
 const NOT_SEARCHED = new Set(['.git', '.cache', '.terraform', '.venv', 'node_modules'])
 
-/** Matches files that may mention images but are only scanned for words, not parsed. */
+/** Matches file types that are not parsed, but are scanned for text that looks like an image reference. */
 const SCANNED_FILE =
   /\.(?:json|jsonc|jsonnet|libsonnet|cue|toml|tf|tfvars|hcl|nomad|nix|sh|bash|mk|env|container|image|service|j2|jinja2?|tpl|tmpl|gotmpl|template|bu)$|^\.env|^(?:Make|Jenkins|Tilt|Earth|[Jj]ust)file$/
 /** Matches the `image:` templates that pull exactly the image named in the chart's values. */
@@ -100,7 +100,7 @@ export function findImages(
   return { found: [...found, ...unrecognisedMentions(found, files, mentions)], unread }
 }
 
-/** Marks the references that another file may build, replace or expand with different variables. */
+/** Marks an image reference as uncertain if another file may build the image, replace it or set its variables. */
 function markUncertain(
   found: FoundImage[],
   files: ReadonlyMap<string, File>,
@@ -171,8 +171,8 @@ function readYaml(path: string, text: string, read: (path: string) => string): R
 }
 
 /**
- * Returns why a chart may not pull the image that its values name. Templates are not rendered, so the values are
- * trusted only if the templates use them unchanged.
+ * Returns the reason why a Helm chart might not pull the image in its values file. Templates are not rendered, so the
+ * values are trusted only if the templates use them unchanged.
  */
 function chartUncertainty(path: string, read: (path: string) => string): string | undefined {
   const folder = dirname(path)
@@ -190,7 +190,9 @@ function chartUncertainty(path: string, read: (path: string) => string): string 
   return isPlain ? undefined : 'the templates of the chart may modify the reference'
 }
 
-/** Reads a file that is only scanned for words. An unreadable one, such as a private .env, does not fail the check. */
+/**
+ * Reads a file, or returns an empty string if it is unreadable, so that a private .env file does not fail the check.
+ */
 function textIfReadable(path: string): string {
   try {
     return textOf(path)
@@ -213,14 +215,14 @@ function applyKustomizations(files: ReadonlyMap<string, File>): FoundImage[] {
     )
   const patchesOf = ({ path, kustomization }: File) =>
     (kustomization?.patches ?? []).flatMap((patch) => files.get(resolve(path, '..', patch)) ?? [])
-  // A component changes the resources of the kustomization that lists it.
+  // A Kustomize component has no resources of its own, and modifies those of the kustomization that includes it.
   const isImageComponent = ({ kustomization: each }: File) =>
     each?.resources.length === 0 && (each.overrides.length > 0 || each.setsImages || each.patches.length > 0)
   const built = new Map<File, FoundImage[]>()
   const build = (file: File): FoundImage[] => {
     const known = built.get(file)
     if (known !== undefined) return known
-    // Caching an empty result first breaks cycles.
+    // An empty result is cached before recursing, so that a cycle of kustomizations terminates.
     built.set(file, [])
     const own = file.uses.map((use) => ({ ...use, file: file.name }))
     const patches = patchesOf(file)

@@ -1,7 +1,7 @@
 import { splitReference } from '../reference.ts'
 import type { ImageUse } from './use.ts'
 
-/** The result of scanning a file of any format for words that relate to images. */
+/** The image-related text that was found by scanning a file without parsing it. */
 export type Mentions = {
   /** Words that look like image references. */
   readonly uses: readonly ImageUse[]
@@ -39,7 +39,8 @@ export function mentionsIn(text: string): Mentions {
       if (/^(?:-|:|name:|value:|default:?)$/.test(written) || written.length > MAX_WORD_LENGTH) continue
       const word = written.replace(/^docker:\/\//, '')
       const isNamed = IMAGE_KEY.test(before) || before === 'images:' || word !== written
-      // Other arguments, such as `-e LOGIN=admin:secret`, must not be printed.
+      // Other command arguments must not be reported as images, because they may contain secrets, as in `-e
+      // LOGIN=admin:secret`.
       const isArgument =
         runs &&
         line[at - 1] !== '=' &&

@@ -31,7 +31,7 @@ export function expand(text: string, variables: Variables): string {
   return expanded
 }
 
-/** Returns the variables that `text` uses and `variables` lacks. */
+/** Returns the names of the variables in `text` that have no value in `variables`. */
 export function unsetVariables(text: string, variables: Variables = new Map()): string[] {
   return [...text.matchAll(/\$\{?(\w+)/g)].map(([, name = '']) => name).filter((name) => !variables.get(name))
 }

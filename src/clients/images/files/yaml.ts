@@ -20,13 +20,18 @@ export type YamlFile = {
   readonly text: string
   /** Returns the text of another file in the same folder, or an empty string if it does not exist. */
   readonly beside: (name: string) => string
-  /** Returns why the chart in the same folder may not pull the images that its values name. */
+  /**
+   * Returns the reason why the Helm chart in the same folder might not pull the images in its values file, if there is
+   * one.
+   */
   readonly chartDoubt: () => string | undefined
 }
 
 export const KUSTOMIZATION = /^kustomization\.ya?ml$|^Kustomization$/
 
-/** These keys hold user-defined keys or describe fields, so an `image` key below them is not an image reference. */
+/**
+ * The content of these keys is user-defined data or a schema, so an `image` key below them is not an image reference.
+ */
 const SKIPPED_KEYS = new Set([
   'metadata',
   'labels',
@@ -147,7 +152,8 @@ function imagesInValues(holder: Value, outer: Defaults, isList = false): ImageUs
       return [imageFromParts(repository, value, { ...defaults, isChart: true })]
     if (/image$/i.test(key) && tag.text && !value.at('image').text)
       return [useOf(`The tag ${tag.text}`, tag.line, 'belongs to an image that the chart names')]
-    // An alias is skipped because its anchor is searched. The chart's version applies only to its main image.
+    // YAML aliases are skipped because their anchors are already searched. The chart's `appVersion` is the default tag
+    // of its main image only.
     const isChart = defaults.isChart || key.startsWith('values')
     const isCustom = defaults.isCustom && !/containers$/i.test(key)
     return value.isAlias
@@ -200,7 +206,8 @@ function kustomizationOf(root: Value, text: string): Kustomization {
 
 function documentsOf(text: string): Result<{ documents: Value[] }> {
   const lines = new LineCounter()
-  // `failsafe` keeps the tag 1.10 from becoming 1.1. The check for duplicate keys is quadratic.
+  // The `failsafe` schema keeps the tag 1.10 from becoming 1.1. The check for duplicate keys is disabled because it
+  // takes quadratic time.
   const documents = parseAllDocuments(text, {
     schema: 'failsafe',
     uniqueKeys: false,

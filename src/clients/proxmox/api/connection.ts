@@ -39,7 +39,7 @@ export type RawResponse = {
   readonly droppedBytes: number
 }
 
-/** A failed request. Its message is meant to follow the name of the endpoint, and contains no secrets. */
+/** A failed request. Callers prefix its message with the endpoint's name. The message contains no secrets. */
 export type ExchangeFailure = Failure<{
   code: ApiFailure
   /** Whether the request was sent before the failure. */
@@ -88,7 +88,7 @@ export class Connection {
     const end = !first.ok && first.stale ? await this.#sendOnce(exchange, false) : first
     if (end.ok) return toRawResponse(end)
     const failed = failureOf(end, exchange.limit, this.#tls)
-    // The pin is loaded again next time, because the CA file may have been replaced.
+    // The trusted certificate is reloaded for the next request, because the CA file may have been replaced.
     if (failed.code === 'tls') this.#pin = undefined
     return failed
   }

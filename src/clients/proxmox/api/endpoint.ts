@@ -50,7 +50,7 @@ export type EndpointParts = {
 }
 
 const MAX_BYTES = 8 * 1024 * 1024
-/** Each endpoint allows one call for each of the three polling lanes, plus one on-demand call. */
+/** Each endpoint allows one concurrent call for each of the three polling loops, plus one on-demand call. */
 const MAX_CONCURRENT_CALLS = 4
 
 /** A client for the API of one node. Network and server errors are returned as values and never thrown. */
@@ -227,8 +227,8 @@ function withTimes(answer: RawResponse, sent: At, at: At): TextResponse {
     text: answer.text,
     droppedBytes: answer.droppedBytes,
     at,
-    // The header is truncated to whole seconds, so half a second is added. It is ignored after a slow response, because
-    // it is then unknown when the node read its clock.
+    // The `Date` header is truncated to whole seconds, so half a second is added. It is ignored if the response was
+    // slow, because the node could have read its clock at any point during the call.
     ...(Number.isNaN(date) || at.monoMs - sent.monoMs > MAX_CLOCK_SAMPLE_MS ? {} : { clockS: date / 1000 + 0.5 }),
     clockOursS: (sent.wallMs + at.wallMs) / 2000,
   }
@@ -250,7 +250,7 @@ function describeInvalidJson(text: string): string {
   return beginning === '' ? 'returned an empty body instead of JSON' : 'returned invalid or incomplete JSON'
 }
 
-/** Sockets do not speed up with the lab's clock, so a call gets at least this much real time. */
+/** The minimum timeout in real time, because network I/O does not speed up with the lab's accelerated clock. */
 const MIN_REAL_TIMEOUT_MS = 1_000
 
 /** Provides a signal that aborts on timeout, or when any of the other signals aborts. */
@@ -301,7 +301,7 @@ type SectionCounters = {
   lastDurationMs: number
 }
 
-/** Counts the calls, bytes and errors of one endpoint by section. */
+/** Counts the calls, bytes and errors of one endpoint, grouped by the kind of data requested. */
 class CallStats {
   readonly #endpoint: string
   readonly #bySection = new Map<string, SectionCounters>()

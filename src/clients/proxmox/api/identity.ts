@@ -5,11 +5,11 @@ import type { Clock } from '../../../ports/clock.ts'
 import type { ProxmoxAuth } from '../settings.ts'
 
 type Headers = Readonly<Record<string, string>>
-/** An authentication failure. Its message is meant to follow the name of the endpoint. */
+/** An authentication failure. Callers prefix its message with the endpoint's name. */
 export type AuthFailure = CodedFailure<ApiFailure>
 type HeadersOutcome = Result<{ headers: Headers }, AuthFailure>
 
-/** The means to send an unauthenticated `POST /access/ticket` to the endpoint. */
+/** The dependencies for logging in. `post` sends an unauthenticated `POST /access/ticket` to the endpoint. */
 type Login = {
   readonly post: (params: Readonly<Record<string, string>>) => Promise<Result<{ data: unknown }, AuthFailure>>
   readonly clock: Clock

@@ -2,7 +2,7 @@ import type { ApiFailure } from '../../../core/cluster/types.ts'
 import { parseJsonObject } from '../../../core/json.ts'
 import type { RawResponse } from './connection.ts'
 
-/** An error response. Its message is meant to follow the name of the endpoint. */
+/** An error response from the API. Callers prefix its message with the endpoint's name. */
 export type ErrorResponse = { readonly code: ApiFailure; readonly sentence: string }
 
 const MAX_MESSAGE_LENGTH = 300

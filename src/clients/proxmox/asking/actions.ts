@@ -9,7 +9,7 @@ import { readTaskEnd } from '../reading/task-end.ts'
 import type { ClusterClient } from './cluster-client.ts'
 import { explainTask } from './queries.ts'
 
-/** The timeout for starting a guest. pvedaemon itself allows several minutes for a VM with much memory. */
+/** The timeout for starting a guest. pvedaemon itself allows several minutes for a VM with a lot of memory. */
 const START_LIMIT_MS = 600_000
 /** The extra time to wait after the shutdown timeout of a guest. */
 const STOP_SLACK_MS = 60_000
@@ -40,10 +40,10 @@ export async function act(
       return actOnGuest(cluster, action, signal)
     case 'migrate-guest':
       return migrate(cluster, action, signal)
-    // The request goes to the node itself first, which does not need quorum for it.
+    // The shutdown request is sent to the node's own endpoint first, because that works without quorum.
     case 'shutdown-node':
       return send([post('/nodes/{node}/status', { node: action.node, command: 'shutdown' })], action.node)
-    // Any other node sends the packet, because the target node is off.
+    // The target node is off, so another node is asked to send the Wake-on-LAN packet.
     case 'wake':
       return send([post('/nodes/{node}/wakeonlan', { node: action.node })])
     case 'replicate':
@@ -55,9 +55,10 @@ export async function act(
 }
 
 /**
- * Returns a failure if any node is too old to disarm HA, because a single old manager would ignore the request. The
- * feature came with pve-ha-manager 5.1.3, which 9.1 gets as an update, so it is detected by the `fencing` entry of the
- * HA status (PVE/API2/HA/Status.pm) instead of the release. If the HA status was not read, the call is simply tried.
+ * Returns a failure if any node is too old to disarm HA, because an old HA manager would ignore the request. The
+ * feature was added in pve-ha-manager 5.1.3, an update within Proxmox VE 9.1, so it is detected by the `fencing` entry
+ * of the HA status (PVE/API2/HA/Status.pm) rather than by version. If the HA status is unknown, the call is attempted
+ * anyway.
  */
 function tooOldToDisarm(cluster: ClusterClient): ClusterActionOutcome | undefined {
   const old = Object.values(cluster.views().views).find(({ ha }) => ha?.value.armed === 'unknown')
@@ -122,7 +123,7 @@ async function requestStop(
   if (force !== true) return order('shutdown', { timeout: Math.max(1, Math.round(timeoutMs / 1_000)), forceStop: 1 })
   // A pending shutdown holds the guest's lock. Since 8.2, this parameter cancels it first (PVE/API2/Qemu.pm).
   const outcome = await order('stop', { 'overrule-shutdown': 1 })
-  // Older versions reject that parameter.
+  // Versions before Proxmox VE 8.2 reject `overrule-shutdown`, so the request is retried without it.
   return !outcome.ok && outcome.code === 'rejected' ? order('stop') : outcome
 }
 

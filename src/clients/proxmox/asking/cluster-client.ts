@@ -3,7 +3,7 @@ import type { Clock } from '../../../ports/clock.ts'
 import type { ApiOutcome } from '../../../ports/cluster.ts'
 import type { CallFailure, CallOutcome, Endpoint } from '../api/endpoint.ts'
 
-/** The access to a cluster that on-demand queries and actions need. */
+/** The interface through which on-demand queries and actions call a cluster's API. */
 export type ClusterClient = {
   readonly clock: Clock
   /**

@@ -37,7 +37,7 @@ export async function fetchJournal(
     // The API accepts either a start time or a cursor, but not both.
     ...(startCursor === undefined ? { since: nonNegativeInteger(sinceS) } : { startcursor: startCursor }),
     until: nonNegativeInteger(untilS),
-    // The API would treat 0 as no limit.
+    // The value is at least 1, because the API treats 0 as no limit.
     ...(ranged ? {} : { lastentries: Math.max(1, nonNegativeInteger(lastEntries ?? 1000) ?? 1) }),
   }
   const maxBytes = Math.min(query.maxBytes ?? DEFAULT_JOURNAL_BYTES, MAX_JOURNAL_BYTES)
@@ -102,7 +102,10 @@ function historyLocationOf(cluster: ClusterClient, target: string): HistoryLocat
   return { node, path: `/nodes/{node}/${kind}/{vmid}/rrddata`, params: { node, vmid: Number(first) } }
 }
 
-/** Returns the node of a guest from the newest view that lists it, preferring views with quorum. */
+/**
+ * Returns the node that hosts a guest, according to the most recent poll that lists it. Data from nodes with quorum is
+ * preferred.
+ */
 function nodeOfGuest(cluster: ClusterClient, guest: string): string | undefined {
   const now = cluster.clock.now()
   const known = Object.values(cluster.views().views).flatMap(({ resources, status }) => {
@@ -115,7 +118,7 @@ function nodeOfGuest(cluster: ClusterClient, guest: string): string | undefined 
   return known[0]?.node
 }
 
-/** A task list of this length may be truncated. */
+/** The maximum number of tasks to request. A response with this many tasks may be incomplete. */
 const MAX_TASKS = 2_000
 
 /**

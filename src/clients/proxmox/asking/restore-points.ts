@@ -7,9 +7,9 @@ import { flag, number, type Row, row, rows, text } from '../reading/loose.ts'
 import { waitForTask, write } from './actions.ts'
 import type { ClusterClient } from './cluster-client.ts'
 
-/** Snapshots of a large qcow2 image on NFS take minutes. */
+/** The timeout is long because taking a snapshot of a large qcow2 image on NFS takes minutes. */
 const TASK_LIMIT_MS = 1_800_000
-/** Listing gets this multiple of the normal timeout, because a backup server reads the manifest of each backup. */
+/** The timeout for listing is multiplied by this factor, because a backup server reads the manifest of each backup. */
 const LIST_TIMEOUT_FACTOR = 3
 
 /**
@@ -62,7 +62,7 @@ export function restorePoints(
           content: 'backup',
           vmid,
         })
-        // An ID that once belonged to a VM may now belong to a container.
+        // Backups are filtered by guest type, because a container may have reused the ID of a VM.
         if (found.ok) value.push(...found.value.filter(({ subtype }) => (subtype ?? type) === type).map(backupOf))
         else failed ??= found
       }

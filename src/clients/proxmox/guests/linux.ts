@@ -8,7 +8,7 @@ import type { GuestAgent } from './agent.ts'
 // kernel.
 
 const TIMERS = '/sys/class/watchdog'
-/** The watchdog of the q35 chipset, or softdog, may be numbered before the i6300esb. */
+/** Several devices are checked, because the q35 chipset's watchdog or softdog may be registered before the i6300esb. */
 const TIMER_NAMES = ['watchdog0', 'watchdog1', 'watchdog2']
 /** The WDIOF_CARDRESET bit in `bootstatus`. */
 const CARD_RESET = 32
@@ -56,7 +56,7 @@ async function readTimer(agent: GuestAgent, name: string): Promise<VmOutcome<Tim
   return { ok: true, value: { name, timeoutS, causedBoot: (Number(status.value) & CARD_RESET) !== 0 } }
 }
 
-/** This script only reads. In particular, it never opens the watchdog device, which would start the timer. */
+/** This script is read-only. In particular, it never opens the watchdog device, which would start the timer. */
 export const INSPECT_SCRIPT = String.raw`echo "kernel $(uname -r)"
 if [ -d /sys/module/i6300esb ]; then echo 'module loaded'
 elif grep -qs '/i6300esb\.ko' "/lib/modules/$(uname -r)/modules.dep"; then echo 'module available'

@@ -23,7 +23,7 @@ const ENDPOINT_DOWN_CODES: ReadonlySet<ApiFailure> = new Set([
 const FAILURES_BEFORE_BACKOFF = 4
 /** Sections that are due within this fraction of the poll interval are requested together on one connection. */
 const BATCH_WINDOW_RATIO = 0.1
-/** A lane with nothing to poll sleeps this long unless it is woken. */
+/** A polling loop that has nothing to do sleeps this long unless it is woken. */
 const IDLE_SLEEP_MS = 3_600_000
 
 export type Reads = { readonly [S in Section]?: Read<SectionValues[S]> }
@@ -37,7 +37,8 @@ export type PollerParts = {
   readonly logs?: TaskLogs
   readonly configuredNode?: string
   /**
-   * Reports whether this endpoint should poll more than the status (`all`), and the cluster-wide sections too (`once`).
+   * Reports whether this endpoint should poll the node's own data (`all`) and the cluster-wide data (`once`) in
+   * addition to the cluster status.
    */
   readonly wanted: (poller: EndpointPoller) => { readonly all: boolean; readonly once: boolean }
   readonly changed: () => void
@@ -126,7 +127,8 @@ export class EndpointPoller {
         await this.#sleeps.nap(waitMs)
         continue
       }
-      // This jitter spreads the endpoints apart. It never exceeds 1, so data never gets older than its poll interval.
+      // Jitter keeps the endpoints from being polled in lockstep. The factor never exceeds 1, so it can only shorten
+      // the interval.
       const part = 1 - BATCH_WINDOW_RATIO * this.#parts.random()
       let changed = false
       for (const task of this.#due(tasks)) {
@@ -154,7 +156,7 @@ export class EndpointPoller {
     return reader.section === 'status' || this.#up
   }
 
-  /** Polls one section if this endpoint is responsible for it, and reports whether the view changed. */
+  /** Polls one section if this endpoint is responsible for it, and reports whether the cached data changed. */
   async #pollIfWanted(task: PollTask, part: number): Promise<boolean> {
     const { section } = task.reader
     if (!this.#canPoll(task)) return false
@@ -198,7 +200,7 @@ export class EndpointPoller {
 
   #apply(section: Section, outcome: SectionOutcome<unknown>): void {
     if (!outcome.ok) {
-      // While the endpoint is down, every section already has that error.
+      // Errors are not recorded while the endpoint is down, because every section already shows the connection error.
       if (this.#up) this.#errors = { ...this.#errors, [section]: errorOf(outcome) }
       return
     }

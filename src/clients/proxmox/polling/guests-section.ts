@@ -5,7 +5,7 @@ import { readAgentAddresses, readContainerAddresses, readGuestConfig } from '../
 import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormat } from './section.ts'
 
 const HOUR_MS = 3_600_000
-/** Each poll reads a twentieth of the guests, but at least ten, so that all are known after five minutes. */
+/** Each poll reads a twentieth of the guests, but at least ten, so that all of them are read within five minutes. */
 const POLLS_PER_SWEEP = 20
 const MIN_GUESTS = 10
 /** These errors affect only one guest. Any other error fails the whole section. */
@@ -101,7 +101,7 @@ export class GuestsSection implements SectionReader<'guests'> {
   }
 }
 
-/** Returns the fields of a guest's resource row whose change suggests that its settings have changed. */
+/** Returns a cache key made of the guest's resource fields that suggest a configuration change when they change. */
 function keyOf({ status, name, tags, lock, template, cpus, memoryMaxBytes, haState }: GuestRow): string {
   return JSON.stringify([status, name, tags, lock, template, cpus, memoryMaxBytes, haState])
 }

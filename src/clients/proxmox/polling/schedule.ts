@@ -1,8 +1,8 @@
 import type { ApiFailure, Section } from '../../../core/cluster/types.ts'
 
 /**
- * Sections in one lane are polled sequentially. The lanes run in parallel, so that slow sections do not delay quick
- * ones.
+ * Each lane is a separate polling loop that requests its sections one at a time. Lanes run in parallel, so that slow
+ * requests do not delay quick ones.
  */
 export const LANES = ['quick', 'steady', 'slow'] as const
 export type Lane = (typeof LANES)[number]
@@ -27,7 +27,7 @@ const POLL_SCHEDULES: Readonly<Record<Section, PollSchedule>> = {
   qdevice: { lane: 'steady', every: { polls: 4 } },
   votes: { lane: 'steady', every: { polls: 4 }, once: true },
   replication: { lane: 'steady', every: { polls: 4 } },
-  // Each pass reads only the guests that are due.
+  // This runs on every poll, but reads only the guests whose cached settings are out of date.
   guests: { lane: 'slow', every: { polls: 1 } },
   ceph: { lane: 'slow', every: { polls: 4 }, once: true },
   version: { lane: 'slow', every: { minutes: 10 } },
@@ -65,7 +65,7 @@ export function intervalMs(section: Section, pollMs: number, failure?: ApiFailur
   const { every } = POLL_SCHEDULES[section]
   const usualMs = 'polls' in every ? every.polls * pollMs : Math.max(every.minutes * 60_000, pollMs)
   if (failure === undefined) return usualMs
-  // The status keeps its normal interval, because nothing else would show that access has been granted.
+  // The cluster status is still polled at the normal interval, because that is how restored access is detected.
   if (SLOW_RETRY_CODES.has(failure)) return section === 'status' ? usualMs : Math.max(usualMs, SLOW_RETRY_MS)
   return Math.min(usualMs, RETRY_POLLS * pollMs)
 }

@@ -58,7 +58,10 @@ export type SectionOutcome<T> =
   | { readonly ok: true; readonly at: At; readonly unchanged: true }
   | CallFailure
 
-/** Requests and parses one section of a node's view. Each endpoint has its own reader, so a reader may keep state. */
+/**
+ * Fetches and parses one kind of data from a node, such as its storage status. Each endpoint has its own reader, so a
+ * reader may keep state.
+ */
 export interface SectionReader<S extends Section = Section> {
   readonly section: S
   read(asking: PollContext): Promise<SectionOutcome<SectionValues[S]>>

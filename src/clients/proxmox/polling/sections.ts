@@ -41,8 +41,8 @@ export function sectionReaders(random: () => number, logs: TaskLogs): readonly S
 const CURRENT = '/cluster/ha/status/current'
 
 /**
- * Reads the HA status and the manager status, which is the only source of the manager's view of the nodes. If the
- * manager status cannot be read, the rest is still reported.
+ * Reads the HA status and the HA manager's status, which is the only source of each node's HA state. If the latter
+ * cannot be read, the former is still reported.
  */
 const haSection: SectionReader<'ha'> = {
   section: 'ha',

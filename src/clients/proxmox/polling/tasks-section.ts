@@ -12,11 +12,11 @@ const LOG = '/nodes/{node}/tasks/{upid}/log'
  */
 const PAGE_LINES = 2_000
 const MAX_PAGES_PER_POLL = 5
-/** A backup of a hundred guests writes about ten thousand lines. */
+/** The maximum number of log lines to read. A backup of a hundred guests writes about ten thousand. */
 const MAX_LINES = 100_000
 /** The logs of an unreachable node are not requested again for this long. */
 const PAUSE_MS = 300_000
-/** The number of attempts to read a log after any other failure. */
+/** The maximum number of attempts to read a task log. */
 const MAX_ATTEMPTS = 3
 /** Tasks are kept long enough to span the gap between weekly backups. */
 const RETENTION_S = 9 * 86_400

@@ -4,8 +4,8 @@ import { flag, maybeText, number, optional, type Row, row, rows, text } from './
 const ARMED = ['armed', 'standby', 'disarming', 'disarmed'] as const
 
 /**
- * Parses `GET /cluster/ha/status/current` and, if available, `GET /cluster/ha/status/manager_status`. Only the latter
- * has the manager's view of the nodes, and the former describes an LRM only in display text.
+ * Parses `GET /cluster/ha/status/current` and, if available, `GET /cluster/ha/status/manager_status`. The second is
+ * needed for the HA state of each node, and because the first describes the LRMs only in display text.
  */
 export function readHa(current: unknown, manager: unknown): HaStatus | undefined {
   const items = rows(current)
@@ -69,7 +69,8 @@ function lrmWatchdogState(agent: string, words: string, dead: boolean, isBusy: b
       return 'standby'
     case 'lost_agent_lock':
     case 'active':
-      // An LRM that was stopped cleanly also leaves this state behind.
+      // An LRM that was stopped cleanly still reports its last state, so that state is not trusted once its timestamp
+      // is stale.
       return dead ? 'unknown' : 'active'
     case 'maintenance':
       return isBusy ? 'active' : 'standby'

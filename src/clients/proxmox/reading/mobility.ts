@@ -13,7 +13,7 @@ export function readMobility(config: unknown, precheck: unknown): MigrationConst
   const unused = Object.entries(given).flatMap(([key, value]) => (/^unused\d+$/.test(key) ? [value] : []))
   const volumes = [...disks.map(({ volid }) => volid), ...unused]
   const storages = volumes.flatMap((volume) => /^([\w.-]+):/.exec(text(volume))?.[1] ?? [])
-  // The list also contains the allowed nodes, each as `{}`.
+  // `not_allowed_nodes` also contains the allowed nodes, each with an empty object as its value.
   const refused = Object.entries(row(check.not_allowed_nodes ?? check['not-allowed-nodes']) ?? {})
   return {
     ties: [...deviceBlockers(check), ...disks.flatMap(diskBlockers), ...containerBlockers(given)],
@@ -27,8 +27,8 @@ export function readMobility(config: unknown, precheck: unknown): MigrationConst
 const VOLUME_KEY = /^(?:(?:ide|sata|scsi|virtio|efidisk|tpmstate|mp|unused)\d+|rootfs)$/
 
 /**
- * Lists the volumes of a guest. For a VM the precheck names those of its snapshots and pending changes. For a container
- * the caller passes their configurations: `configs` are the current and the pending one.
+ * Lists the volumes of a guest. `configs` holds its current and pending configuration. For a VM, the migration precheck
+ * lists the volumes of snapshots and pending changes. For a container, the caller must pass those configurations.
  */
 export function readVolumes(
   type: string,
@@ -87,8 +87,9 @@ function diskBlockers(disk: Row): readonly string[] {
 }
 
 /**
- * Lists what ties a container to its node. Proxmox refuses to migrate bind mounts (PVE/LXC/Migrate.pm). It does not
- * check devices, so such a container migrates and then fails to start.
+ * Lists the settings that prevent a container from migrating. Proxmox refuses to migrate bind mounts
+ * (PVE/LXC/Migrate.pm). It does not check for passed-through devices, so such a container migrates and then fails to
+ * start.
  */
 function containerBlockers(config: Row): readonly string[] {
   const hasRawMount = Array.isArray(config.lxc) && config.lxc.some((entry) => isHostMount(texts(entry)))
@@ -109,8 +110,8 @@ function isOnEveryNode(path: string): boolean {
 }
 
 /**
- * Lists why a node cannot take a guest. Node affinity is evaluated separately, because the precheck also blocks
- * lower-priority nodes that HA does use during maintenance.
+ * Lists the reasons why a guest cannot migrate to a node. Node affinity is evaluated separately, because the precheck
+ * also rejects lower-priority nodes that HA does use during maintenance.
  */
 function refusals(why: Row): readonly string[] {
   const apart = (rows(why['blocking-ha-resources']) ?? []).filter(({ cause }) => cause !== 'node-affinity')

@@ -41,7 +41,8 @@ function servicesDown(report: ScriptReport): string[] {
   if (!report.has('unit')) return ['systemd']
   return [
     ...['pve-cluster', 'pvedaemon', 'pveproxy', 'pvestatd'],
-    // These services are always enabled, but do not run on a standalone node or while the watchdog is disarmed.
+    // These services are always enabled, but corosync does not run on a standalone node, and the HA services do not run
+    // while watchdog-mux is masked.
     ...(report.all('exists').includes('/etc/corosync/corosync.conf') ? ['corosync'] : []),
     ...(unitOf(report, 'watchdog-mux').masked ? [] : ['pve-ha-lrm', 'pve-ha-crm']),
   ].filter((name) => unitOf(report, name).enabled && !unitOf(report, name).active)

@@ -105,8 +105,8 @@ function command(action: HostAction): readonly string[] {
 }
 
 /**
- * Wraps a command in braces, so that the shell runs nothing of a truncated script. The markers separate its output from
- * login messages.
+ * Builds the script that runs a command. The braces keep the shell from running a truncated script, and the markers
+ * separate its output from login messages.
  */
 function script(words: readonly string[]): string {
   return `{\necho\necho '--- begin'\n${HOST_FUNCTIONS}\n${words.map(shellWord).join(' ')}\necho '--- end'\n} </dev/null\n`
