@@ -364,7 +364,7 @@ export class RunningDaemon implements Daemon {
     const sinceMs = round === undefined ? 0 : this.now().monoMs - round.at.monoMs
     if (sinceMs > LOST_ROUNDS_LIMIT * intervalMs) reasons.push('No probe round has finished for three intervals.')
     const live = reasons.length === 0
-    if (!first) reasons.push('The first round is not done yet.')
+    if (!first) reasons.push('The first probe round has not finished yet.')
     return {
       live,
       ready: live && first,
@@ -400,7 +400,7 @@ export class RunningDaemon implements Daemon {
     if (this.#stopping.signal.aborted)
       return { ok: false, sentence: 'The configuration was not reloaded because the watchdog is stopping.' }
     if (!next.ok) {
-      const sentence = `The new configuration was rejected, and the old one stays in force: ${next.sentence}`
+      const sentence = `The new configuration was rejected, and the old one remains active: ${next.sentence}`
       this.note('configuration-refused', sentence)
       return { ok: false, sentence }
     }

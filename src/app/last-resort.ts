@@ -14,7 +14,10 @@ export function exitOnInternalError(log: Pick<Log, 'fatal'>): () => void {
   const onInternalError = (error: unknown) => {
     const trace = error instanceof Error ? (error.stack ?? error.message) : String(error)
     try {
-      log.fatal({ trace }, 'Internal error: the watchdog is exiting. Once restarted, it turns on what it turned off.')
+      log.fatal(
+        { trace },
+        'Internal error: the watchdog is exiting. After a restart, it restores power to any outlets that it left off.',
+      )
     } finally {
       process.exit(EXIT_SOFTWARE)
     }

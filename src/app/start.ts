@@ -82,7 +82,7 @@ export async function startDaemon(options: StartOptions): Promise<Started | Star
   const found = opened.ok ? opened.found : { unreadable: [], recovered: 'corrupt' as const, sentence: opened.sentence }
   for (const row of found.unreadable) {
     options.log.error(
-      `A row of the state could not be used and was set aside: ${row.collection}/${row.key} (${row.reason}).`,
+      `A row in the state database is invalid and was set aside: ${row.collection}/${row.key} (${row.reason}).`,
     )
   }
   const daemon = await createDaemon(options, configuration, store, breadcrumbs)
@@ -219,8 +219,12 @@ async function reassemble(loaded: ReloadedConfiguration, running: Configuration,
   }
   if (configuration.log.level !== running.log.level) late.push('log')
   if (JSON.stringify(loaded.configuration.pair) !== JSON.stringify(running.pair)) late.push('pair')
-  const note = late.length === 0 ? '' : ` A change of ${late.join(', ')} takes effect at the next restart.`
-  return { ok: true, assembly: await assemble(configuration, clock), note: `The new configuration is in force.${note}` }
+  const note = late.length === 0 ? '' : ` Changes to ${late.join(', ')} take effect at the next restart.`
+  return {
+    ok: true,
+    assembly: await assemble(configuration, clock),
+    note: `The new configuration has been applied.${note}`,
+  }
 }
 
 /**

@@ -20,13 +20,13 @@ export function loadConfiguration({ file, text, env }: LoadOptions): LoadResult 
   const located = locateFile(file, env, existsSync)
   if (located.how === 'none') {
     if (givenVariables(env).length > 0) return load({ env }, REGISTRIES)
-    const message = `there is no configuration: neither ${DEFAULT_CONFIG_FILES.join(' nor ')} exists; \`proxmox-watchdog init\` writes one, and --config names another`
+    const message = `there is no configuration: neither ${DEFAULT_CONFIG_FILES.join(' nor ')} exists; \`proxmox-watchdog init\` creates one, or pass its path with --config`
     return { ok: false, problems: [{ path: '', message }] }
   }
   addServiceEnvironment(located.file, env)
   const read = readConfigurationFile(located.file)
   if (read.ok) return load({ file: located.file, text: read.text, env }, REGISTRIES)
-  const by = located.how === 'named' && located.by !== '--config' ? `, which ${located.by} names,` : ''
+  const by = located.how === 'named' && located.by !== '--config' ? ` named by ${located.by}` : ''
   const message = `the configuration${by} cannot be read: ${read.sentence}`
   return { ok: false, problems: [{ file: located.file, path: '', message }] }
 }

@@ -71,11 +71,11 @@ async function handleControlRequest(
       chunks.push(chunk)
     }
     const order = COMMAND_SCHEMA.safeParse(JSON.parse(Buffer.concat(chunks).toString('utf8')))
-    if (!order.success) return answer(400, false, 'The lab does not know that command.')
+    if (!order.success) return answer(400, false, 'Unknown lab command.')
     const result = await carryOut(order.data as LabControlCommand)
     answer(200, result.ok, result.sentence)
   } catch (error) {
-    answer(500, false, `The lab could not do that: ${error instanceof Error ? error.message : String(error)}`)
+    answer(500, false, `The lab command failed: ${error instanceof Error ? error.message : String(error)}`)
   }
 }
 

@@ -251,7 +251,7 @@ function printIntroduction(site: LabSession, started: Started, narrator: Narrato
   narrator.groupFirstHostUp(hosts.map(({ name }) => name))
   narrator.heading('The real watchdog is running against a simulated lab')
   narrator.plain(
-    `  Nothing outside this machine is touched. A second here is ${durationText(clock.pace * 1000)} in the lab.`,
+    `  Nothing outside this machine is touched. One real second is ${durationText(clock.pace * 1000)} in the lab.`,
   )
   narrator.pairs([
     ...hosts.map(({ name, address, httpsPort }): LabelledRow => {
@@ -266,7 +266,10 @@ function printIntroduction(site: LabSession, started: Started, narrator: Narrato
       return [name, `${address}:${port}, ${outlets.length} outlets, ${strip.title}`]
     }),
     ...upses.map(({ name, runtimeMs }): LabelledRow => {
-      return [name, `${upsd?.address}:${upsd?.port}, a UPS for all of them, ${durationText(runtimeMs)} of battery`]
+      return [
+        name,
+        `${upsd?.address}:${upsd?.port}, a UPS that powers all hosts, ${durationText(runtimeMs)} of battery`,
+      ]
     }),
     ['gateway', `${gateway.address}:${gateway.port}, the reference target`],
     ['discord', `${channel.address}, where alerts arrive`],

@@ -86,7 +86,7 @@ function summarise({ narrator, daemon, lab, clock }: Tour, seen: readonly Event[
   const violations = lab.state().violations.length
   narrator.heading('Summary')
   narrator.plain(
-    `  ${HUNG_HOST} was found dead ${durationText(at('host-down') - hungAt)} after it hung: ${state.policy.failureThreshold} rounds without a reply.`,
+    `  ${HUNG_HOST} was declared down ${durationText(at('host-down') - hungAt)} after it hung: ${state.policy.failureThreshold} rounds without a reply.`,
   )
   narrator.plain(
     `  Its outlet was verified off ${durationText(at('outlets-off') - at('host-down'))} later, and stayed off for ${durationText(state.policy.offHoldMs)}.`,
@@ -95,7 +95,7 @@ function summarise({ narrator, daemon, lab, clock }: Tour, seen: readonly Event[
     `  It responded again ${durationText(at('host-recovered') - at('cycle-done'))} after its outlet was verified on.`,
   )
   narrator.plain(
-    `  From hang to reply: ${durationText(at('host-recovered') - hungAt)} in the lab, ${durationText((at('host-recovered') - hungAt) / clock.pace)} here.`,
+    `  Total time to recovery: ${durationText(at('host-recovered') - hungAt)} in the lab, ${durationText((at('host-recovered') - hungAt) / clock.pace)} here.`,
   )
   narrator.plain(
     `  Power was cut ${cuts.length === 1 ? 'once' : `${cuts.length} times`} (${[...new Set(cuts)].join(', ')}); no other host was affected.`,

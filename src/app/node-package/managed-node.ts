@@ -82,7 +82,7 @@ export class ManagedNode {
     const parts: PartStatus[] = []
     const warn = (part: string, text: string) => parts.push({ level: 'warning', part, text })
     if (packageDiff(seen).length > 0)
-      warn('package', `differs from the one that this watchdog ships: ${this.#advice('install')}`)
+      warn('package', `differs from the version bundled with this watchdog: ${this.#advice('install')}`)
     if (settings === undefined)
       warn('settings', 'the node is not listed under `nodes`, so a power cycle does not wait for its network rescue')
     else if (settingsDiff(seen, settings).length > 0)
@@ -134,7 +134,7 @@ function packageDiff({ state, version, sums }: InstalledPackage): string[] {
 function removalDiff(seen: InstalledPackage): string[] {
   if (seen.state === 'not-installed') return []
   return [
-    `  package ${PACKAGE} ${seen.version}, with its counters, gauges, netconsole and pins`,
+    `  package ${PACKAGE} ${seen.version}, with its counters, metrics, netconsole setup and pinned interface names`,
     ...[...seen.sums.keys()].map((path) => `- ${path}`),
     ...settingsDiff(seen, ''),
   ]

@@ -84,7 +84,7 @@ export class PairService {
     const file = join(configuration.stateDirectory, 'before-pair.sqlite')
     if (this.#position() !== undefined || metaOf(state()).epoch === 0 || existsSync(file)) return
     const copied = await store.backup(file)
-    if (copied.ok) log('info', `The state from before \`pair\` was configured is kept in ${file}.`)
+    if (copied.ok) log('info', `The state from before \`pair\` was configured has been backed up to ${file}.`)
     else log('warn', copied.sentence)
   }
 

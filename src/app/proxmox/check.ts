@@ -77,7 +77,7 @@ function membersWithoutEndpoint(statuses: readonly ClusterStatus[]): EndpointChe
       node: name,
       ok: true,
       asked: false,
-      trouble: [`${name} has no endpoint in the configuration, so its view of the cluster is not read.`],
+      trouble: [`${name} has no endpoint in the configuration, so it is not polled directly.`],
     }))
 }
 

@@ -57,12 +57,12 @@ const ALERTMANAGER_API: IncompatibleService = {
   what: "Alertmanager's own API, which receives alerts",
   answer: 'It rejects notifications with HTTP 400',
   remedy:
-    'Give the address of the service that notifies people. The address of Alertmanager itself belongs in prometheus.yml.',
+    'Use the URL of the service that delivers the notifications. The address of Alertmanager itself belongs in prometheus.yml.',
 }
 
 const otherService = (what: string, remedy: string): IncompatibleService => ({
   what,
-  answer: 'It does not understand what Alertmanager posts',
+  answer: 'It does not accept Alertmanager’s payload format',
   remedy,
 })
 
@@ -80,7 +80,7 @@ const INCOMPATIBLE_SERVICES: readonly (readonly [address: RegExp, deaf: Incompat
   [/^[^/]*:9093\/*(?:-\/(?:healthy|ready|reload)\/*)?$/, ALERTMANAGER_API],
   [
     /^[^/]*:9090\/(?:.*\/)?(?:api\/v1\/.*)?$/,
-    otherService('Prometheus', 'Give the address of the service that notifies people.'),
+    otherService('Prometheus', 'Use the URL of the service that delivers the notifications.'),
   ],
   [
     /^(?:\w+\.)?discord(?:app)?\.com\/api\/(?:v\d+\/)?webhooks\//,

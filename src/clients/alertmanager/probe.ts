@@ -39,7 +39,7 @@ async function probe(hook: Webhook, url: string, signal: AbortSignal): Promise<A
   if (!answer.ok) {
     return finding('warning', 'url-unreachable', addressEntry(hook), {
       sentence: `${redactedUrl(url)} is not reachable from this machine: ${answer.sentence}.`,
-      why: 'If Alertmanager does not reach it either, nobody is notified.',
+      why: 'If Alertmanager cannot reach it either, nobody is notified.',
       remedy: 'Run this check on the machine that runs Alertmanager.',
     })
   }
@@ -50,7 +50,7 @@ async function probe(hook: Webhook, url: string, signal: AbortSignal): Promise<A
   return finding(severity, 'url-redirects', addressEntry(hook), {
     sentence: `${redactedUrl(url)} responds with a redirect (${answer.status})${goal === undefined ? '' : `, to ${redactedUrl(goal)}`}.`,
     why,
-    remedy: 'Give the final address, and set follow_redirects: false.',
+    remedy: 'Use the final URL, and set follow_redirects: false.',
   })
 }
 

@@ -16,7 +16,7 @@ export function matchersOf(list: YamlEntry, notes: FindingCollector): Matcher[] 
   return list.items().flatMap((entry) => {
     // Alertmanager reads null as an empty string, which contains no matchers.
     const text = entry.value === null ? '' : entry.text()
-    const parsed = text === undefined ? { ok: false as const, sentence: 'this is not text' } : parseMatchers(text)
+    const parsed = text === undefined ? { ok: false as const, sentence: 'it is not a string' } : parseMatchers(text)
     if (!parsed.ok) {
       reportInvalidMatcher(entry, parsed.sentence, notes)
       return [NEVER_MATCHES]
@@ -48,7 +48,7 @@ function reportInvalidMatcher(entry: YamlEntry, sentence: string, notes: Finding
   const remedy = sentence.includes('regular expression')
     ? 'Use only Go syntax. To exclude values, use a negative matcher such as alertname!~"...".'
     : 'Write it as severity="critical" or alertname=~"Host.*", in single quotes where YAML needs them.'
-  notes.refuse(entry, 'matcher-invalid', `A matcher cannot be read: ${sentence}.`, remedy)
+  notes.refuse(entry, 'matcher-invalid', `A matcher cannot be parsed: ${sentence}.`, remedy)
 }
 
 function warnIfUntranslatable(entry: YamlEntry, { test, name }: Matcher, notes: FindingCollector): void {

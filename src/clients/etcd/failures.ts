@@ -23,8 +23,12 @@ const REFUSALS: readonly (readonly [RegExp, EtcdCode, string])[] = [
     'etcd is full and rejects writes. Compact and defragment it, then run `etcdctl alarm disarm`.',
   ],
   [/permission denied/, 'forbidden', 'etcd denies access. Grant the user `readwrite` on `pair.prefix`.'],
-  [/invalid auth token|user name is empty|revision .*is old/, 'login-needed', 'A login is needed: set `pair.login`.'],
-  [/authentication failed/, 'login-refused', 'etcd refuses the user name or the password of `pair.login`.'],
+  [
+    /invalid auth token|user name is empty|revision .*is old/,
+    'login-needed',
+    'etcd requires authentication: set `pair.login`.',
+  ],
+  [/authentication failed/, 'login-refused', 'etcd rejected the user name or password in `pair.login`.'],
   [
     /authentication is not enabled/,
     'login-refused',
@@ -53,7 +57,7 @@ export function refusalOf(status: number, said: string): CodedFailure<EtcdCode> 
   const known = REFUSALS.find(([pattern]) => pattern.test(said))
   if (known !== undefined) return failure(known[1], known[2])
   const words = /^(?:etcdserver|auth|connection error|all SubConns)[\x20-\x7e]{0,300}/.exec(said)?.[0]
-  if (words !== undefined) return failure('refused', `The call was refused (${words}).`)
+  if (words !== undefined) return failure('refused', `etcd rejected the request (${words}).`)
   return failure(
     'malformed-answer',
     `This is not etcd’s JSON gateway (HTTP ${status}). Check the address, and \`--enable-grpc-gateway\`.`,

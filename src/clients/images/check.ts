@@ -102,7 +102,7 @@ async function checkReference(
   if (!pulled.ok) return { state: 'unknown', why: pulled.sentence }
   if (!pulled.exists) return { state: 'missing', why: `The registry does not have this ${pin ? 'digest' : 'tag'}.` }
   if (!updates) return { state: 'exists' }
-  if (tag === undefined) return { state: 'exists', updatesUnknown: 'It has no tag to compare.' }
+  if (tag === undefined) return { state: 'exists', updatesUnknown: 'The image has no tag to compare with newer ones.' }
   const head = pin === undefined ? pulled : await registry.manifest(repository, tag)
   const current =
     head.ok && head.exists && head.digest === undefined ? await registry.pullDigest(repository, tag) : head
@@ -115,7 +115,9 @@ async function checkReference(
   const reasons = [
     failure?.sentence,
     isTagGone && 'The registry no longer has its tag.',
-    listed?.ok && !listed.tags.includes(tag) && 'The list of tags is incomplete: it lacks this one.',
+    listed?.ok &&
+      !listed.tags.includes(tag) &&
+      'The registry’s tag list is incomplete: the current tag is missing from it.',
     unclearTag && `${unclearTag} has a higher number, but may be another variant or a stray tag.`,
     listed === undefined && pin === undefined && 'Its tag is not a version, and no digest is pinned.',
   ]

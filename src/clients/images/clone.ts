@@ -32,5 +32,5 @@ export async function clone({ url, branch, login }: Repository, folder: string, 
     ? 'the login is missing or wrong'
     : /^fatal: (.*)/m.exec(stderr)?.[1]
   const why = timedOut ? `it took longer than ${durationText(TIMEOUT_MS)}` : (said ?? 'git failed')
-  return { ok: false, sentence: `It cannot be cloned: ${why}.` }
+  return { ok: false, sentence: `The repository cannot be cloned: ${why}.` }
 }

@@ -36,16 +36,18 @@ export function joinReference({ name, tag, digest }: ReferenceParts): string {
 export function parseReference(text: string): Result<{ reference: Reference }> {
   const invalid = (why: string) => ({ ok: false, sentence: `It is not a valid reference: ${why}.` }) as const
   const { name, tag, digest } = splitReference(text)
-  if (name.length > MAX_NAME_LENGTH) return invalid(`a name has at most ${MAX_NAME_LENGTH} characters`)
+  if (name.length > MAX_NAME_LENGTH) return invalid(`the name must have at most ${MAX_NAME_LENGTH} characters`)
   const [first = '', ...rest] = name.split('/')
   const hasRegistry = rest.length > 0 && (first === 'localhost' || /[.:A-Z]/.test(first))
   const registry = hasRegistry ? registryName(first) : DOCKER_HUB
   const path = hasRegistry ? rest.join('/') : name
   if (!REGISTRY.test(registry) || !URL.canParse(`https://${registry}`))
-    return invalid('a registry is a host with an optional port')
-  if (!REPOSITORY.test(path)) return invalid('a name has lowercase letters and digits, separated by . _ - or /')
-  if (tag !== undefined && !TAG.test(tag)) return invalid('a tag has 1 to 128 letters, digits and . _ -')
-  if (digest !== undefined && !DIGEST.test(digest)) return invalid('a digest is sha256: and 64 lowercase hex digits')
+    return invalid('the registry must be a host with an optional port')
+  if (!REPOSITORY.test(path))
+    return invalid('the name must consist of lowercase letters and digits, separated by . _ - or /')
+  if (tag !== undefined && !TAG.test(tag)) return invalid('the tag must consist of 1 to 128 letters, digits and . _ -')
+  if (digest !== undefined && !DIGEST.test(digest))
+    return invalid('the digest must be sha256: followed by 64 lowercase hex digits')
   const repository = registry === DOCKER_HUB && !path.includes('/') ? `library/${path}` : path
   return { ok: true, reference: { registry, repository, tag: tag ?? (digest ? undefined : 'latest'), digest } }
 }

@@ -120,7 +120,7 @@ export class NutConnection {
     const { pin } = loaded
     return new Promise((resolve) => {
       const socket = connectTls({ socket: plain, host, secureContext: pin.context, rejectUnauthorized: false })
-      const timer = setTimeout(() => socket.destroy(new Error('no handshake in time')), this.#timeoutMs)
+      const timer = setTimeout(() => socket.destroy(new Error('the TLS handshake timed out')), this.#timeoutMs)
       const end = (outcome: NutOutcome<void>) => {
         clearTimeout(timer)
         if (!outcome.ok) this.#end(outcome)
@@ -192,7 +192,7 @@ async function connectSocket(
   signal?: AbortSignal,
 ): Promise<Socket | string> {
   const socket = connect({ host, port, noDelay: true })
-  const late = new Error('did not accept the connection in time')
+  const late = new Error('did not accept the connection before the timeout')
   const timer = setTimeout(() => socket.destroy(late), timeoutMs)
   try {
     await once(socket, 'connect', { signal })

@@ -84,19 +84,19 @@ export type NutFailure =
 export type NutOutcome<T> = Result<{ value: T }, CodedFailure<NutFailure>>
 
 const FAILURES_BY_ERROR: Readonly<Record<string, readonly [NutFailure, string]>> = {
-  'ACCESS-DENIED': ['access-denied', 'refuses the user or the password, or the user lacks permission'],
+  'ACCESS-DENIED': ['access-denied', 'rejected the user name or password, or the user lacks permission'],
   'USERNAME-REQUIRED': ['access-denied', 'requires a user'],
   'PASSWORD-REQUIRED': ['access-denied', 'requires a password'],
   'INVALID-USERNAME': ['access-denied', 'rejects this user'],
   'INVALID-PASSWORD': ['access-denied', 'rejects this password'],
   'UNKNOWN-UPS': ['unknown-ups', 'has no UPS with this name'],
   'DATA-STALE': ['data-stale', 'has stale data: its driver gets no updates from the UPS'],
-  'DRIVER-NOT-CONNECTED': ['driver-not-connected', 'has no driver for the UPS'],
+  'DRIVER-NOT-CONNECTED': ['driver-not-connected', 'is not connected to the driver of the UPS'],
   'FEATURE-NOT-CONFIGURED': ['not-supported', 'has no certificate, so TLS is not available'],
   'FEATURE-NOT-SUPPORTED': ['not-supported', 'was built without encryption'],
   'CMD-NOT-SUPPORTED': ['not-supported', 'does not support this UPS command'],
   'VAR-NOT-SUPPORTED': ['not-supported', 'does not support this UPS variable'],
-  'UNKNOWN-COMMAND': ['not-supported', 'does not know the command'],
+  'UNKNOWN-COMMAND': ['not-supported', 'does not recognize the command'],
   READONLY: ['refused', 'reports that the variable is read-only'],
 }
 

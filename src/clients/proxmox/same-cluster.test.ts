@@ -52,7 +52,7 @@ test('if two endpoints disagree, the one that is configured first is trusted', (
 test('another cluster is detected even if it has the same cluster and node names', () => {
   const twin: EndpointStatus = { endpoint: 'https://twin', status: cluster('lab', '10.9.0', LAB, 'pve1') }
   const [sentence] = findForeignEndpoints([lab('pve1'), lab('pve2'), twin]).values()
-  expect(sentence).toMatch(/has the same name and other members/)
+  expect(sentence).toMatch(/has the same name but different members/)
 })
 
 test('a standalone node is excluded from a cluster', () => {

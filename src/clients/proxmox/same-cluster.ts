@@ -53,6 +53,6 @@ function describeMismatch(endpoint: string, status: ClusterStatus, main: readonl
   const own = status.name === undefined ? 'a node that is in no cluster' : `in cluster '${status.name}'`
   const verb = main.length === 1 ? 'is' : 'are'
   const their = named === undefined ? `${verb} in no cluster` : `${verb} in '${named}'`
-  const alike = named !== undefined && named === status.name ? ', which has the same name and other members' : ''
+  const alike = named !== undefined && named === status.name ? ', which has the same name but different members' : ''
   return `${endpoint} is ${own}, but ${others} ${their}${alike}, so its data is ignored. All endpoints of an entry must be in the same cluster.`
 }

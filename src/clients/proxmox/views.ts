@@ -118,7 +118,7 @@ function withoutEndpoint(pollers: readonly EndpointPoller[], standing: EndpointR
         code: 'not-found',
         sentence:
           `${node}${ip === undefined ? '' : ` (${ip})`} is a member of the cluster but has no endpoint in the ` +
-          'configuration, so its view of the cluster is not read.',
+          'configuration, so it is not polled directly.',
       },
     }))
 }

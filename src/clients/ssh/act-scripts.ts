@@ -6,7 +6,7 @@ LC_ALL=C
 PATH="$PATH:/usr/sbin:/usr/bin:/sbin:/bin"
 export LC_ALL PATH
 refuse() { echo "refused $1"; exit 3; }
-[ "$(id -u)" = 0 ] || refuse 'this needs root'
+[ "$(id -u)" = 0 ] || refuse 'root privileges are required'
 `
 
 const HOLDERS = `find /proc/[0-9]*/fd -maxdepth 1 -lname '/dev/watchdog*' -printf '%h\\n' 2>/dev/null`

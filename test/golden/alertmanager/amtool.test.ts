@@ -48,7 +48,7 @@ function refusedByUs(text: string): string | undefined {
   const read = readAlertmanager(text, 'alertmanager.yml')
   if (!read.ok) return read.sentence
   const { findings, model } = checkAlertmanager(read.source, OPTIONS)
-  const refused = findings.find(({ why }) => why === 'Alertmanager refuses the whole file.')
+  const refused = findings.find(({ why }) => why === 'Alertmanager rejects the whole file.')
   const need = model.needs.find(({ refusedBefore }) => refusedBefore)
   return refused?.sentence ?? (need === undefined ? undefined : `${need.entry.path.join('.')} needs ${need.version}`)
 }

@@ -27,7 +27,7 @@ export const checkCriticalDelivery: Check = (model) => {
       'critical-muted',
       way.entry.get(key),
       {
-        sentence: `A critical alert is not sent to ${way.receiver} at all hours (${names}).`,
+        sentence: `Critical alerts to ${way.receiver} are muted at certain times (${names}).`,
         why: always ? 'While it is muted, fewer people are notified.' : 'While it is muted, nobody is notified.',
         remedy: 'Use quiet hours only on routes for alerts that can wait.',
       },

@@ -54,7 +54,7 @@ function checkDedicatedRoute(model: AlertmanagerModel, way: Route): Alertmanager
     findings.push(
       finding(everyMs > ERROR_PERIOD_MS ? 'error' : 'warning', 'watchdog-slow', repeat.given ? repeat : way.entry, {
         sentence: `${options.deadMan} is sent to ${way.receiver} only about every ${formatDuration(everyMs)}.`,
-        why: 'If it stops, that takes even longer to notice.',
+        why: 'If the alert stops arriving, it takes even longer than that to notice.',
         remedy: 'Set group_interval: 30s and repeat_interval: 45s on its route: it is then sent every minute.',
       }),
     )
@@ -76,8 +76,8 @@ function checkDedicatedRoute(model: AlertmanagerModel, way: Route): Alertmanager
         'watchdog-muted',
         way.entry.get(way.mutedIn.length > 0 ? 'mute_time_intervals' : 'active_time_intervals'),
         {
-          sentence: `${options.deadMan} is not sent at all hours.`,
-          why: 'While it is muted, either somebody is paged although nothing is wrong, or nobody is watching for it.',
+          sentence: `${options.deadMan} is muted at certain times.`,
+          why: 'While it is muted, the dead man’s switch either raises a false alarm or cannot detect an outage.',
           remedy: 'Remove the time intervals from its route.',
         },
         'key',

@@ -17,7 +17,7 @@ export const checkRouteReceivers: Check = ({ route, receivers }) => {
       finding('error', 'receiver-undefined', receiver, {
         sentence: `There is no receiver ${name}.`,
         why: FILE_REJECTED,
-        remedy: 'Define it in `receivers`, or name one of those.',
+        remedy: 'Define it in `receivers`, or use an existing receiver.',
       }),
     ]
   })
@@ -25,9 +25,9 @@ export const checkRouteReceivers: Check = ({ route, receivers }) => {
 
 function unquotedNullFinding(inherited: string, entry: Parameters<typeof finding>[2]): AlertmanagerFinding {
   return finding('warning', 'receiver-null', entry.get('receiver'), {
-    sentence: 'The receiver null without quotes is not a receiver.',
+    sentence: 'An unquoted null is not a valid receiver name.',
     why: `YAML reads it as an empty value, so the route inherits its receiver from ${inherited}.`,
-    remedy: 'Write receiver: "null", and the same in `receivers`.',
+    remedy: 'Write receiver: "null", and quote the name in `receivers` too.',
   })
 }
 
@@ -48,7 +48,7 @@ function unnamedReceiverFinding({ entry }: Receiver): AlertmanagerFinding {
   return finding('error', 'receiver-unnamed', entry, {
     sentence: 'A receiver has no name.',
     why: FILE_REJECTED,
-    remedy: 'Name it. The word null is a name only in quotes: name: "null".',
+    remedy: 'Give it a name. To call it null, use quotes: name: "null".',
   })
 }
 
@@ -62,7 +62,7 @@ function duplicateReceiverFinding({ entry, name }: Receiver): AlertmanagerFindin
 
 function unusedReceiverFinding({ entry, name }: Receiver): AlertmanagerFinding {
   return finding('warning', 'receiver-unused', entry.get('name'), {
-    sentence: `No route leads to the receiver ${name}.`,
+    sentence: `No route uses the receiver ${name}.`,
     why: 'It never sends a notification.',
     remedy: 'Use it in a route, or remove it.',
   })
@@ -70,7 +70,7 @@ function unusedReceiverFinding({ entry, name }: Receiver): AlertmanagerFinding {
 
 function emptyReceiverFinding({ entry, name }: Receiver, routes: number): AlertmanagerFinding {
   return finding('note', 'receiver-empty', entry.get('name'), {
-    sentence: `The receiver ${name} notifies nobody, and ${routes === 1 ? 'one route leads' : `${routes} routes lead`} to it.`,
+    sentence: `The receiver ${name} notifies nobody, and ${routes === 1 ? 'one route uses' : `${routes} routes use`} it.`,
     why: 'Alerts that are routed there are silently dropped.',
     remedy: 'If that is not intended, check the routes that use it.',
   })

@@ -45,9 +45,9 @@ export const checkUnreachableRoutes: Check = ({ route }) =>
     const unreached = catchAll < 0 ? [] : routes.slice(catchAll + 1)
     return unreached.map(({ entry }) =>
       finding('warning', 'route-unreached', entry, {
-        sentence: 'No alert gets to this route.',
+        sentence: 'This route is unreachable.',
         why: 'An earlier route has no matchers, so it matches every alert.',
-        remedy: 'Move that one to the end, or give it a matcher or `continue: true`.',
+        remedy: 'Move the earlier route to the end, or give it a matcher or `continue: true`.',
       }),
     )
   })

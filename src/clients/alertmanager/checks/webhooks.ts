@@ -25,7 +25,7 @@ export const checkSendResolved: Check = (model) =>
             sentence: `The ${kind} of ${receiver.name} is not notified when an alert is resolved.`,
             why: relay
               ? 'The relay then treats the alert as firing forever, and keeps reminding and escalating.'
-              : 'Nobody knows whether a problem is still there.',
+              : 'Recipients cannot tell whether a problem has been fixed.',
             remedy: 'Set send_resolved: true.',
           },
           'key',

@@ -78,7 +78,7 @@ class GoRegExpParser {
       }
       const repetition = this.#repetition()
       if (repetition !== undefined) {
-        if (repeated) throw new InvalidRegExpError('a repetition is repeated')
+        if (repeated) throw new InvalidRegExpError('a repetition operator follows another one')
         pieces.push(this.#repeat(pieces.pop(), repetition))
         repeated = true
         continue
@@ -113,7 +113,7 @@ class GoRegExpParser {
   #repeat(piece: Piece | undefined, { text, maxTimes }: { readonly text: string; readonly maxTimes: number }): Piece {
     if (piece === undefined) throw new InvalidRegExpError(`there is nothing before ${text} to repeat`)
     const times = piece.times * maxTimes
-    if (maxTimes > 1 && times > MAX_REPEAT) throw new InvalidRegExpError('its repetitions multiply to more than 1000')
+    if (maxTimes > 1 && times > MAX_REPEAT) throw new InvalidRegExpError('its nested repetition counts exceed 1000')
     return { text: `(?:${piece.text})${text}`, times }
   }
 

@@ -22,7 +22,8 @@ export function validateRange(text: string, kind: Kind): CalendarProblem | undef
   if (ends.length > 2) return problem('has more than one colon')
   const numbers = ends.map((end) => parseRangeBound(end, kind))
   const [first, last = first] = numbers
-  if (first === undefined || last === undefined || numbers.includes(undefined)) return problem('is not understood')
+  if (first === undefined || last === undefined || numbers.includes(undefined))
+    return problem('is not a valid value or range')
   if (kind === 'daysOfMonth')
     return isValidDayRange(first, last) ? undefined : problem('is not a range of days within a month')
   return first > last ? problem('ends before it begins') : undefined

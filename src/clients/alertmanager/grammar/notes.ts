@@ -10,7 +10,7 @@ export type VersionRequirement = {
   readonly refusedBefore: boolean
 }
 
-export const FILE_REJECTED = 'Alertmanager refuses the whole file.'
+export const FILE_REJECTED = 'Alertmanager rejects the whole file.'
 
 /** Collects findings and version requirements while a file is validated. */
 export class FindingCollector {
@@ -36,7 +36,7 @@ export class FindingCollector {
    * Records a setting that older versions accept but that would prevent Alertmanager from starting after an upgrade.
    */
   refuseSince(entry: YamlEntry, version: string, sentence: string, remedy: string): void {
-    const why = `Alertmanager ${version} and newer refuse the whole file.`
+    const why = `Alertmanager ${version} and newer reject the whole file.`
     this.findings.push(finding('warning', 'newer-refuses', entry, { sentence, why, remedy }))
   }
 

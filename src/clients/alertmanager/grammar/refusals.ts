@@ -123,7 +123,7 @@ function requireOneOf(entry: YamlEntry, keys: readonly string[], notes: FindingC
   if (isThere) return
   const own = keys.filter((key) => !key.startsWith('global.'))
   const elsewhere = keys.find((key) => key.startsWith('global.'))?.slice('global.'.length)
-  const remedy = `Give \`${own[0]}\`${elsewhere === undefined ? '' : ` here, or \`${elsewhere}\` in \`global\` for all`}.`
+  const remedy = `Set \`${own[0]}\`${elsewhere === undefined ? '' : ` here, or \`${elsewhere}\` in \`global\``}.`
   const missing = own.map((key) => `\`${key}\``).join(' nor ')
   const words = own.length > 1 ? `has neither ${missing}` : `has no ${missing}`
   notes.refuse(entry, 'key-missing', `${nameOf(entry)} ${words}.`, remedy)

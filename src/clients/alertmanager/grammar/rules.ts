@@ -52,7 +52,9 @@ export const RULES: Readonly<Record<string, Rule>> = {
     if (start === undefined || end === undefined || start < end) return
     const [from, to] = [entry.get('start_time').text(), entry.get('end_time').text()]
     const remedy =
-      start === end ? 'Set a later end time.' : `Write two: one from ${from} to 24:00, and one from 00:00 to ${to}.`
+      start === end
+        ? 'Set a later end time.'
+        : `Split it into two ranges: one from ${from} to 24:00, and one from 00:00 to ${to}.`
     const sentence = start === end ? 'The time range is empty.' : 'A time range cannot cross midnight.'
     notes.refuse(entry, 'time-interval-invalid', sentence, remedy)
   },
@@ -95,16 +97,16 @@ export const RULES: Readonly<Record<string, Rule>> = {
     const given = ['target_arn', 'topic_arn', 'phone_number'].filter((key) => hasValue(entry, key)).length
     if (given % 2 === 1) return
     const sentence = `${nameOf(entry)} does not have exactly one of \`topic_arn\`, \`target_arn\` and \`phone_number\`.`
-    notes.refuse(entry, given === 0 ? 'key-missing' : 'keys-conflict', sentence, 'Give one of them.')
+    notes.refuse(entry, given === 0 ? 'key-missing' : 'keys-conflict', sentence, 'Set exactly one of them.')
   },
   sigv4(entry, notes) {
     if (hasValue(entry, 'access_key') === hasValue(entry, 'secret_key')) return
-    notes.refuse(entry, 'key-missing', '`access_key` and `secret_key` must be set together.', 'Give both or none.')
+    notes.refuse(entry, 'key-missing', '`access_key` and `secret_key` must be set together.', 'Set both or neither.')
   },
   webex(entry, notes) {
     const http = entry.get('http_config')
     if (['authorization', 'bearer_token', 'bearer_token_file'].some((key) => hasValue(http, key))) return
-    const remedy = 'Give the token of the bot as `credentials` of `authorization` in `http_config`.'
+    const remedy = 'Set `http_config.authorization.credentials` to the token of the bot.'
     notes.refuse(entry, 'key-missing', `${nameOf(entry)} has no \`authorization\`.`, remedy)
   },
   http(entry, notes) {
@@ -116,7 +118,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   },
   authorization(entry, notes) {
     if (entry.get('type').text()?.trim().toLowerCase() !== 'basic') return
-    notes.refuse(entry.get('type'), 'malformed', '`type` may not be Basic.', 'Use `basic_auth` for that.')
+    notes.refuse(entry.get('type'), 'malformed', '`type` must not be Basic.', 'Use `basic_auth` for that.')
   },
   oauth2(entry, notes) {
     checkProxySettings(entry, notes)
@@ -129,7 +131,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
     )
     if (certificate === key) return
     const sentence = `${nameOf(entry)} has a ${certificate ? 'certificate without its key' : 'key without its certificate'}.`
-    notes.refuseSince(entry, '0.26', sentence, 'Give `cert_file` and `key_file`, or neither.')
+    notes.refuseSince(entry, '0.26', sentence, 'Set both `cert_file` and `key_file`, or neither.')
   },
 }
 
@@ -171,7 +173,12 @@ function checkGroupBy(list: YamlEntry, notes: FindingCollector): void {
   for (const [index, [name, entry]] of names.entries()) {
     if (name === '...') {
       if (names.every(([other]) => other === '...')) continue
-      notes.refuse(entry, 'keys-conflict', '`...` stands for all labels.', 'Remove the others, or this one.')
+      notes.refuse(
+        entry,
+        'keys-conflict',
+        '`...` means all labels and cannot be combined with other names.',
+        'Remove either `...` or the other names.',
+      )
       return
     }
     const trouble = validateLabelName(name)
@@ -186,5 +193,5 @@ function checkGroupBy(list: YamlEntry, notes: FindingCollector): void {
 function checkEnum(entry: YamlEntry, key: string, words: readonly string[], notes: FindingCollector): void {
   const text = entry.get(key).text() ?? ''
   if (text === '' || words.includes(text)) return
-  notes.refuse(entry.get(key), 'malformed', `\`${key}\` is not known.`, `Write ${words.join(' or ')}.`)
+  notes.refuse(entry.get(key), 'malformed', `\`${key}\` has an unknown value.`, `Write ${words.join(' or ')}.`)
 }

@@ -52,11 +52,11 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueType>> = {
     return valueProblem('is neither true nor false', 'Write true or false, without quotes.')
   },
   integer: (text, entry) =>
-    isNumber(text, entry) ? undefined : valueProblem('is not a number', 'Write digits, without quotes.'),
+    isNumber(text, entry) ? undefined : valueProblem('is not a number', 'Write a number without quotes.'),
   whole: (text, entry) =>
     isNumber(text, entry) && !text.startsWith('-')
       ? undefined
-      : valueProblem('is not a non-negative number', 'Write digits, without quotes.'),
+      : valueProblem('is not a non-negative number', 'Write a number without quotes.'),
   duration: (text) =>
     parseDuration(text) === undefined
       ? valueProblem('is not a duration', DURATION_HINT, 'duration-invalid')
@@ -87,7 +87,9 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueType>> = {
     return { words: 'is a template', remedy: '', since: '0.31' }
   },
   files: (text) =>
-    GLOB.test(text) ? undefined : valueProblem('is not a file pattern', 'Close each [, or write a lone one as \\[.'),
+    GLOB.test(text)
+      ? undefined
+      : valueProblem('is not a file pattern', 'Close each [, or escape a literal one as \\[.'),
   hostPort: (text) =>
     text === '' || /^(?:\[[^[\]]*\]|[^:[\]]*):[^:[\]]+$/.test(text)
       ? undefined

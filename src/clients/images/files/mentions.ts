@@ -51,7 +51,11 @@ export function mentionsIn(text: string): Mentions {
         ((isNamed || isArgument) && TAGGED.test(word)) ||
         ((isNamed || before === 'repository:') && NAMESPACED.test(word))
       if (isImage && !FILE.test(word) && !word.includes('ENC'))
-        uses.push({ text: word, line: index + 1, skip: 'looks like an image, but is in a place that is not checked' })
+        uses.push({
+          text: word,
+          line: index + 1,
+          skip: 'looks like an image, but appears in a file or field that is not supported',
+        })
       if ((builds && (isImage || /^(?:-t|--tag|image)$/.test(before))) || (isSkaffold && isNamed))
         supplied.push(splitReference(word).name)
       before = written

@@ -44,5 +44,9 @@ export function useOf(text: string, line: number, skip?: string): ImageUse {
   if (text.includes('ENC[')) return { text: 'The image', line, skip: 'is encrypted by SOPS' }
   if (!/[${]/.test(text) && (PLACEHOLDER.test(text) || /PLACEHOLDER|REPLACE|CHANGE/.test(text)))
     return { text, line, skip: skip ?? 'is a placeholder' }
-  return { text, line, skip: skip ?? (/\$|\{[{%]/.test(text) ? 'has a variable that the files do not set' : undefined) }
+  return {
+    text,
+    line,
+    skip: skip ?? (/\$|\{[{%]/.test(text) ? 'uses a variable that is not defined in any of the files' : undefined),
+  }
 }

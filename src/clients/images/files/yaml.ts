@@ -143,7 +143,9 @@ function chartOf(values: Value, { name, beside, chartDoubt }: YamlFile): Default
  * Searches a whole object for images, because operators, Flux and Argo CD keep images and Helm values in custom fields.
  */
 function imagesInValues(holder: Value, outer: Defaults, isList = false): ImageUse[] {
-  const defaults = holder.at('enabled').isFalse ? { ...outer, doubt: 'its part of the chart is not enabled' } : outer
+  const defaults = holder.at('enabled').isFalse
+    ? { ...outer, doubt: 'the chart component that uses it is disabled' }
+    : outer
   return holder.entries().flatMap(([key, value]) => {
     if (SKIPPED_KEYS.has(key)) return []
     if (key === 'image' && value.text) return [imageFromParts(value, holder, defaults)]
@@ -151,7 +153,7 @@ function imagesInValues(holder: Value, outer: Defaults, isList = false): ImageUs
     if ((isList || /image$/i.test(key)) && repository.text)
       return [imageFromParts(repository, value, { ...defaults, isChart: true })]
     if (/image$/i.test(key) && tag.text && !value.at('image').text)
-      return [useOf(`The tag ${tag.text}`, tag.line, 'belongs to an image that the chart names')]
+      return [useOf(`The tag ${tag.text}`, tag.line, 'belongs to an image whose name is set by the chart')]
     // YAML aliases are skipped because their anchors are already searched. The chart's `appVersion` is the default tag
     // of its main image only.
     const isChart = defaults.isChart || key.startsWith('values')
@@ -169,7 +171,9 @@ function imageFromParts(named: Value, parts: Value, defaults: Defaults): ImageUs
   const written = splitReference(named.text)
   if (!defaults.isChart) {
     const isPartial = defaults.isCustom && !written.tag && !written.digest
-    const doubt = isPartial ? 'an operator may complete it, or it is not a container image' : defaults.doubt
+    const doubt = isPartial
+      ? 'a Kubernetes operator may add the tag, or it may not be a container image'
+      : defaults.doubt
     return { ...useOf(named.text, named.line), doubt }
   }
   const registry = parts.at('registry').text && (defaults.registry || parts.at('registry').text)

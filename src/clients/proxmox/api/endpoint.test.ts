@@ -290,7 +290,7 @@ describe('failed calls', () => {
     expect(await pending).toMatchObject({
       ok: false,
       code: 'timeout',
-      sentence: expect.stringMatching(/no complete reply in 10 s/),
+      sentence: expect.stringMatching(/did not send a complete response within 10 s/),
       mayHaveArrived: true,
     })
   })

@@ -203,7 +203,7 @@ export class Endpoint {
   #ended(request: ApiRequest, deadline: Deadline, mayHaveArrived: boolean): CallFailure {
     if (!deadline.passed)
       return this.#failed(request, 'aborted', 'had not replied when the call was cancelled', mayHaveArrived)
-    const sentence = `sent no complete reply in ${durationText(deadline.ms)}`
+    const sentence = `did not send a complete response within ${durationText(deadline.ms)}`
     return this.#failed(request, 'timeout', sentence, mayHaveArrived)
   }
 

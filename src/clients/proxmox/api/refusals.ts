@@ -19,7 +19,7 @@ export function refusalOf(
   const { status } = answer
   // Secrets are redacted before truncation, because a partial secret would no longer be recognized.
   const words = sanitizeText(redact(errorTextOf(answer)))
-  if (status === 401) return refusal('unauthorized', 'does not accept the credentials', words)
+  if (status === 401) return refusal('unauthorized', 'rejected the credentials', words)
   if (status === 403) return forbidden(words)
   if (status === 404 || status === 501) return refusal('not-supported', 'does not support this call', words)
   // AnyEvent::HTTP uses these codes when pveproxy cannot reach the node or pvedaemon to which it forwards the call.
@@ -39,9 +39,9 @@ export function refusalOf(
 /** Parses `Permission check failed (/nodes/pve1, Sys.Modify)`, which may also list two privileges separated by `|`. */
 function forbidden(words: string): ErrorResponse {
   const [, path, privileges] = /\((\/[^,)]*),\s*([A-Za-z.|, ]+)\)/.exec(words) ?? []
-  if (path === undefined || privileges === undefined) return refusal('forbidden', 'does not permit the call', words)
+  if (path === undefined || privileges === undefined) return refusal('forbidden', 'denied the request', words)
   const needed = privileges.split(/[|,\s]+/).filter((each) => each !== '')
-  return { code: 'forbidden', sentence: `does not permit the call: it needs ${needed.join(' or ')} on ${path}` }
+  return { code: 'forbidden', sentence: `denied the request: it needs ${needed.join(' or ')} on ${path}` }
 }
 
 function serverError(status: number, words: string, method: 'GET' | 'POST' | 'PUT' | 'DELETE'): ErrorResponse {

@@ -174,7 +174,7 @@ export async function waitForTask(
     if (signal?.aborted === true) return failure('aborted', `The wait for task ${upid} was cancelled.`)
     if (outcome.ok) {
       const end = readTaskEnd(upid, outcome.value.data)
-      if (end === undefined) return failure('malformed-answer', `The response about task ${upid} has no status.`)
+      if (end === undefined) return failure('malformed-answer', `The API returned no status for task ${upid}.`)
       if (end !== 'running') {
         const exitStatus = end.ok ? end.exitStatus : await explainTask(cluster, upid, end.exitStatus, signal)
         return { ok: true, value: { ...end, exitStatus } }

@@ -37,7 +37,7 @@ export class GuestAgent {
     // Proxmox returns status 500 for all of these errors, so only the text distinguishes them.
     const { sentence } = outcome
     const error = /Agent error: (.*)/.exec(sentence)?.[1]
-    if (error !== undefined) return failure('agent-error', `The guest agent says: ${error}`)
+    if (error !== undefined) return failure('agent-error', `The guest agent returned an error: ${error}`)
     if (sentence.includes('No QEMU guest agent configured')) {
       return failure('agent-missing', `The VM has no guest agent: install it, and run qm set ${vmid} --agent 1.`)
     }

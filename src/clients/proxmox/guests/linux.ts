@@ -39,7 +39,7 @@ async function findTimer(agent: GuestAgent): Promise<VmOutcome<Timer | undefined
     const exists = await agent.read(`${TIMERS}/${name}/dev`)
     if (!exists.ok) return exists
     if (exists.value === undefined) break
-    return failure('agent-error', 'Its kernel does not show the state of watchdogs (CONFIG_WATCHDOG_SYSFS).')
+    return failure('agent-error', 'The guest’s kernel does not expose the watchdog state (CONFIG_WATCHDOG_SYSFS).')
   }
   return { ok: true, value: undefined }
 }

@@ -55,6 +55,6 @@ async function read<Data, T>(
   const outcome = await asked
   if (!outcome.ok) return outcome
   const value = parse(outcome.value)
-  if (value === undefined) return failure('malformed-answer', 'The response about the VM has an unexpected format.')
+  if (value === undefined) return failure('malformed-answer', 'The API returned the VM data in an unexpected format.')
   return { ok: true, value }
 }

@@ -87,6 +87,6 @@ export function readValue<T>(answer: ApiResponse, path: string, value: T | undef
 }
 
 export function unexpectedFormat(at: At, path: string): CallFailure {
-  const sentence = `The response to GET ${path} does not have the format of Proxmox VE 7.4 to 9.2.`
+  const sentence = `The response to GET ${path} is not in the format that Proxmox VE 7.4 to 9.2 uses.`
   return { ok: false, code: 'malformed-answer', sentence, at, mayHaveArrived: true }
 }

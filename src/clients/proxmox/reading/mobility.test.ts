@@ -23,7 +23,7 @@ test('a local CD, a host disk and a mapped device prevent a VM from migrating, b
   expect(mobility).toEqual({
     ties: ['local device usb0', 'local CD local:iso/debian.iso', 'host disk /dev/sdb'],
     storages: ['nas', 'local', 'local-lvm', 'tank'],
-    refusedBy: { pve3: 'lacks storage tank', pve4: 'runs vm:101, from which an HA rule keeps it apart' },
+    refusedBy: { pve3: 'lacks storage tank', pve4: 'runs vm:101, which an HA rule keeps on a separate node' },
   })
 })
 

@@ -118,7 +118,7 @@ function refusals(why: Row): readonly string[] {
   return [
     ...texts(why.unavailable_storages).map((storage) => `lacks storage ${storage}`),
     ...texts(why['unavailable-resources']).map((device) => `lacks mapped device ${device}`),
-    ...apart.map(({ sid }) => `runs ${text(sid)}, from which an HA rule keeps it apart`),
+    ...apart.map(({ sid }) => `runs ${text(sid)}, which an HA rule keeps on a separate node`),
   ]
 }
 

@@ -123,7 +123,7 @@ umask 022
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 refuse() { echo "refused $1"; exit 3; }
 printf '\\n${BEGIN}\\n'
-[ "$(id -u)" = 0 ] || refuse 'this needs root; set ssh.user of its cluster to root'
+[ "$(id -u)" = 0 ] || refuse 'root privileges are required; set ssh.user of its cluster to root'
 ${body}
 echo '${END}'
 } </dev/null

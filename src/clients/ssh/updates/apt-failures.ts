@@ -22,7 +22,7 @@ export function explainApt(node: string, lines: readonly string[]): string {
   const mirror = find(/^E: Failed to fetch \w+:\/\/([^/\s]+).*(?:Connection failed|timed out|(?:not|to) connect)/m)
   if (mirror) return `The mirror ${mirror} is not responding to ${node}. Try again later or choose another mirror.`
   if (/^E: deadline passed/m.test(log)) {
-    return `A download on ${node} did not finish in time: a mirror hangs or is too slow. Run 'apt-get update' there to see which.`
+    return `A download on ${node} did not finish in time: a mirror is unresponsive or too slow. Run 'apt-get update' there to find out which one.`
   }
   if (/^E: Could not get lock/m.test(log)) return `Another apt or dpkg is running on ${node}. Wait for it to finish.`
   const error = find(/^E: (.{1,300})/m)?.replace(/\.$/, '') ?? 'no reason given'
@@ -34,8 +34,8 @@ export function explainHazard(node: string, report: ScriptReport): string | unde
   const hazards = report.rows('hazard')
   if (hazards.length === 0) return undefined
   if (hazards.some(([kind]) => kind === 'release')) {
-    return `The apt sources of ${node} lead to a new major release. Upgrade it by hand with Proxmox's upgrade guide, or correct the sources.`
+    return `The apt sources of ${node} point to a new major release. Upgrade it by hand with Proxmox's upgrade guide, or correct the sources.`
   }
   const names = firstFew(hazards.map(([, name = '']) => name))
-  return `The upgrade would remove ${names} from ${node}. Check that its Debian and Proxmox repositories are enabled and of the same release.`
+  return `The upgrade would remove ${names} from ${node}. Check that its Debian and Proxmox repositories are enabled and are for the same release.`
 }

@@ -62,7 +62,7 @@ function readUpgrade(node: string, report: ScriptReport): UpgradeUnit {
     }
     case 'done': {
       const files = report.all('changed-file')
-      const sentence = `Both you and a package changed ${firstFew(files)} on ${node}. The version not in use is saved as .dpkg-dist (the package's) or .dpkg-old (yours).`
+      const sentence = `The upgrade brought a new version of ${firstFew(files)}, which you had modified on ${node}. The version not in use is saved as .dpkg-dist (the package's) or .dpkg-old (yours).`
       return files.length === 0 ? { state } : { state, sentence }
     }
     case 'failed': {

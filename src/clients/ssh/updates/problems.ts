@@ -116,7 +116,7 @@ function explainNetworking(node: string, report: ScriptReport): string | false {
     )
   }
   if (report.has('no-interfaces')) {
-    return `${node} would start without a network: /etc/network/interfaces is missing or names no interface. Restore it.`
+    return `${node} would start without a network: /etc/network/interfaces is missing or defines no interface. Restore it.`
   }
   return (
     report.all('exists').includes('/etc/network/interfaces.new') &&
