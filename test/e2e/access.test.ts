@@ -27,7 +27,7 @@ test('accounts can be managed before the first start and while the daemon runs, 
   site.configure((configuration) => ({ ...configuration, http: { ...configuration.http, read: 'login' } }))
   expect((await anna.call('/api/v1/reload', {})).body).toEqual({
     ok: true,
-    sentence: 'The new configuration is in force.',
+    sentence: 'The new configuration has been applied.',
   })
   await daemon.reports('operator-asked', ({ sentence }) => sentence.startsWith('web:anna asked for a reload'))
   expect((await daemon.get('/metrics')).status).toBe(401)

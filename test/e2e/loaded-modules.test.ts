@@ -38,7 +38,7 @@ test('only configured modules are loaded, and a reload loads new ones before the
   expect(modules()).not.toContain('node:https')
   expect(modules()).not.toMatch(/src\/(?:clients\/etcd|(?:core|engine|app)\/pair)\//)
 
-  expect(await reload({ channels: [mail] })).toContain('is in force')
+  expect(await reload({ channels: [mail] })).toContain('has been applied')
   const withMail = [...KASA_AND_SOCKETS, 'channels/email/notifier', 'nodemailer']
   expect(loaded()).toEqual(new Set(withMail))
 
@@ -49,7 +49,7 @@ test('only configured modules are loaded, and a reload loads new ones before the
     { cluster, endpoints: [{ url }], tls: { verify: false }, token: { id: 'watchdog@pve!test', secret } },
   ]
   const heartbeats = [{ name: 'other', type: 'watchdog', url, expectedAs: 'lab', token: secret }]
-  expect(await reload({ proxmox, ups, heartbeats })).toContain('is in force')
+  expect(await reload({ proxmox, ups, heartbeats })).toContain('has been applied')
   expect(loaded()).toEqual(new Set([...withMail, 'cluster-service', 'ups-service', 'http-client/call']))
   await expect.poll(async () => (await daemon.get('/metrics')).text).toContain(`${site.address}:1`)
   expect(await daemon.stop()).toMatchObject({ code: 0 })
@@ -61,7 +61,7 @@ test.for(['email/notifier.ts', 'ups-service.ts'])(
     const { daemon, mail, ups, reload } = await start(context, { MISSING_MODULE: path })
     expect(await reload({ mode: 'dry-run', channels: [mail], ups })).toContain('internal error (the file is missing)')
     expect(await daemon.status()).toMatchObject({ mode: 'act' })
-    expect(await reload({ mode: 'dry-run' })).toContain('is in force')
+    expect(await reload({ mode: 'dry-run' })).toContain('has been applied')
   },
 )
 

@@ -108,7 +108,7 @@ describe.concurrent('SIGHUP', () => {
     const { sentence } = await daemon.reports('configuration-refused', (reported) =>
       reported.sentence.includes('sometimes'),
     )
-    expect(sentence).toMatch(/the old one stays in force: .*proxmox-watchdog\.yaml:1:7/)
+    expect(sentence).toMatch(/the old one remains active: .*proxmox-watchdog\.yaml:1:7/)
     expect(await daemon.status()).toMatchObject({ mode: 'dry-run', hosts: [{}, {}, {}] })
     site.configure()
     daemon.signal('SIGHUP')

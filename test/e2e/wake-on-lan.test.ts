@@ -15,7 +15,7 @@ test('`outlets on` wakes a host that has no power device, once a reload has adde
     ...configuration,
     hosts: configuration.hosts.map((host) => (host.name === 'pve1' ? { ...host, power: [], wakeOnLan } : host)),
   }))
-  expect((await daemon.ask('POST', '/api/v1/reload', {})).text).toContain('is in force')
+  expect((await daemon.ask('POST', '/api/v1/reload', {})).text).toContain('has been applied')
   await site.lab.act({ kind: 'hold-power-button', host: 'pve1' })
 
   const ended = await run(['outlets', 'on', 'pve1', '--yes', '--state-directory', site.stateDirectory])

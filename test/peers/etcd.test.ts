@@ -155,9 +155,9 @@ describe.skipIf(reason)('the real etcd', () => {
     expect([await all(store), await all(as('read'))]).toEqual([{ 'a/1': 'x' }, { 'a/1': 'x' }])
     expect(await put(as('read'), 'a/1', 'y')).toMatchObject(says(/Grant the user `readwrite`/))
     expect(await all(as('read', 'barley'))).toMatchObject(
-      says(/^etcd refuses the user name or the password of `pair.login`.$/),
+      says(/^etcd rejected the user name or password in `pair.login`.$/),
     )
-    expect(await all(storeAt(guarded.url))).toMatchObject(says(/A login is needed/))
+    expect(await all(storeAt(guarded.url))).toMatchObject(says(/etcd requires authentication/))
   })
 
   test('expired certificates are reported, and renewed ones need no restart', async () => {

@@ -100,7 +100,7 @@ describe.skipIf(reason)('a real upsd', () => {
     const reading = await until(({ loginRefused }) => loginRefused !== undefined)
     expect(reading).toMatchObject({
       hearing: 'heard',
-      loginRefused: expect.stringContaining('refuses the user or the password'),
+      loginRefused: expect.stringContaining('rejected the user name or password'),
     })
     expect(held.logins('rack')).toMatchObject({ pve1: { held: false } })
     expect(reading.loginRefused).not.toContain('wrong')

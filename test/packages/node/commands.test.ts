@@ -72,7 +72,7 @@ describe.skipIf(noHost)('`nodes` over real SSH', () => {
   })
 
   test('a non-root user, a system other than Proxmox and a busy dpkg are refused without any change', async () => {
-    expect(await nodes('install pve1 --yes', {}, 'owner')).toEqual(ends('no', 'this needs root'))
+    expect(await nodes('install pve1 --yes', {}, 'owner')).toEqual(ends('no', 'root privileges are required'))
     await node.must('chmod -x /usr/bin/pveversion')
     expect(await nodes('install pve1 --yes')).toEqual(ends('no', 'is not a Proxmox VE node'))
     await node.must(`chmod +x /usr/bin/pveversion
