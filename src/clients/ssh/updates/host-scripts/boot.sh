@@ -7,8 +7,8 @@ PIN=/etc/kernel/proxmox-boot-pin
 NEXT_BOOT_PIN=/etc/kernel/next-boot-pin
 ESP_LIST=/etc/kernel/proxmox-boot-uuids
 EFI_VARIABLES=/sys/firmware/efi/efivars
-# This file has one line of colon-separated fields: the fallback, the owner's pin, and the kernel that the owner had
-# chosen by any means.
+# This file has one line of colon-separated fields: the fallback kernel, the kernel that the administrator had pinned,
+# and the kernel that the administrator had selected in any way.
 TRIAL=$STATE/kernel-trial
 
 # An EFI variable has four bytes of attributes followed by UTF-16. efivarfs cannot seek, so tail reads from a pipe.
@@ -24,13 +24,13 @@ loader() {
   esac
 }
 
-# Succeeds if the watchdog set the pin. The pin becomes the owner's if they pin again, even to the same kernel.
+# Succeeds if the kernel pin was set by the watchdog, and the administrator has not pinned any kernel since.
 in_trial() {
   [ -s "$TRIAL" ] && IFS=: read -r fallback owners_pin chosen <"$TRIAL" &&
     [ "$(first_line "$PIN")" = "$fallback" ] && [ -z "$(find "$PIN" -newer "$TRIAL.pinned" 2>/dev/null)" ]
 }
 
-# Prints the kernel that the owner prefers to the newest one, if any.
+# Prints the kernel that the administrator has selected instead of the newest one, if any.
 owners_choice() {
   saved=$(loader_variable LoaderEntryDefault | sed 's/^proxmox-//; s/\.conf$//')
   if [ -f "/boot/vmlinuz-$saved" ] && [ "$(loader)" = systemd-boot ]; then
@@ -44,7 +44,7 @@ owners_choice() {
   fi
 }
 
-# Sets $running and $next.
+# Sets $running to the running kernel, and $next to the kernel that the next boot will use.
 report_kernels() {
   running=$(uname -r)
   next=$(owners_choice)
@@ -167,7 +167,7 @@ disarm() {
   elif [ -n "$(loader_variable LoaderEntryOneShot)" ]; then
     must bootctl set-oneshot ''
   fi
-  # The owner's pin is set again, because an earlier attempt may have stopped before it reached the boot loader.
+  # The administrator's pin is set again, because an earlier attempt may not have updated the boot loader.
   in_trial || owners_pin=$(first_line "$PIN")
   set_pin "$owners_pin"
   must rm -f "$TRIAL" "$TRIAL.pinned"

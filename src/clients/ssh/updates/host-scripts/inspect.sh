@@ -25,12 +25,12 @@ report_packages() {
 # Reports the state of the host. $1 is the unit of an upgrade, or empty.
 inspect() {
   echo "boot-id $(cat /proc/sys/kernel/random/boot_id)"
-  # This comes first, so that a finished upgrade is never reported together with facts from before its end.
+  # The upgrade status is read first, so that a finished upgrade is never reported with data from before it ended.
   [ -z "$1" ] || report_upgrade "$1"
   echo "loader $(loader)"
   report_kernels
   why_no_one_shot | keyed no-one-shot
-  # Half-installed packages are normal while dpkg works.
+  # Half-installed packages are normal while dpkg is running.
   if packages_busy; then echo 'busy yes'; else report_packages; fi
   report_units
   report_space

@@ -13,7 +13,8 @@ refuse() {
   exit 3
 }
 
-# Runs a command, and exits with the end of its output if it fails. A lost connection does not break its output.
+# Runs a command, and exits with the end of its output if it fails. The output is captured so that a lost SSH
+# connection cannot interrupt the command.
 must() {
   output=$("$@" 2>&1 9>&-) || refuse "$1 failed: $(printf '%s\n' "$output" | tail -n 2 | tr '\n' ' ')"
 }
@@ -22,7 +23,7 @@ keyed() { cut -c -500 | awk -v key="$1" 'NF { print key, $0 }'; }
 first_line() { head -n 1 "$1" 2>/dev/null; }
 has() { command -v "$1" >/dev/null; }
 
-# Makes a repeated action wait for the first one, which may still be running after losing its connection.
+# Makes a retried action wait for the previous attempt, which may still be running after its SSH connection dropped.
 take_turn() {
   must mkdir -p "$RUN"
   exec 9>"$RUN/lock"
