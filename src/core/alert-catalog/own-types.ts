@@ -37,7 +37,10 @@ export type AlertDefinition = {
   readonly means: string
   /** How long the condition must be true before the alert fires. */
   readonly forMs: number
-  /** How long the condition must be false before the alert resolves. For a notice, the minimum time between repeats. */
+  /**
+   * How long the condition must be false before the alert resolves. For a one-time notice, this is the minimum time
+   * between repeats.
+   */
   readonly keepFiringMs: number
   /** Disables flap damping, so that every occurrence is reported. This is set for the watchdog's own actions. */
   readonly everyTime?: boolean
@@ -51,7 +54,9 @@ export type AlertRecord = {
   readonly name: string
   /** The host, device, outlet or other object that the alert is about. It is empty for the watchdog itself. */
   readonly subject: string
-  /** `quiet` means that the alert resolved recently. The record is kept to detect flapping. */
+  /**
+   * The state of the alert. `quiet` means that it resolved recently, and that its record is kept to detect flapping.
+   */
   readonly state: 'pending' | 'firing' | 'quiet'
   /** The time when the alert entered this state. */
   readonly since: At
@@ -68,7 +73,7 @@ export type AlertRecord = {
   readonly flapping?: boolean
   /** The times when the alert recently resolved, newest last. */
   readonly resolvedAt?: readonly At[]
-  /** For raised and observed alerts, the last reported status and its description. */
+  /** The last reported status and description of an alert that is raised and cleared explicitly. */
   readonly raised?: { readonly holds: boolean; readonly sentence: string; readonly labels?: Labels }
 }
 

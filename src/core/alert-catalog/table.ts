@@ -536,7 +536,7 @@ export const OWN_ALERTS = {
     about: 'channel',
     kind: 'observed',
     means: 'A channel is not accepting messages. They stay queued, and the next channel is tried.',
-    // The channel has already been failing for 15 minutes when this is reported.
+    // There is no delay, because a channel is reported only after it has been failing for 15 minutes.
     forMs: 0,
     keepFiringMs: 0,
   },

@@ -15,7 +15,7 @@ export type AlertSource = (typeof ALERT_SOURCES)[number]
 export type AlertUpdate = {
   readonly kind: 'alert'
   readonly source: AlertSource
-  /** A `notice` describes a one-time event. It is reported once and never resolves. */
+  /** The status of the alert. A `notice` is a one-time event that is reported once and never resolves. */
   readonly status: 'firing' | 'resolved' | 'notice'
   /** A hash of the labels as 16 hex digits, computed as Prometheus does. See `fingerprintOf`. */
   readonly fingerprint: string
@@ -108,7 +108,7 @@ export type AlertEventKind = (typeof ALERT_EVENT_KINDS)[number]
 
 export type AlertEvent = {
   readonly incident: number
-  /** An `update` only edits an existing message. Channels that cannot edit messages ignore it. */
+  /** The kind of event. An `update` only edits an existing message, so channels that cannot edit messages ignore it. */
   readonly kind: AlertEventKind
   readonly atMs: number
   /**
@@ -118,7 +118,10 @@ export type AlertEvent = {
   readonly key: string
 }
 
-/** An event that is held back from a receiver for grouping, for quiet hours, or to let the other relay go first. */
+/**
+ * An alert event whose delivery is delayed: for grouping, until quiet hours end, or to let the primary relay send it
+ * first.
+ */
 export type HeldEvent = AlertEvent & {
   readonly id: number
   readonly receiver: string
@@ -134,12 +137,14 @@ export type Notification = {
   readonly id: number
   readonly receiver: string
   readonly group: string
-  /** The current step of the chain. */
+  /** The current step of the escalation chain. */
   readonly step: number
   readonly severity: AlertSeverity
   readonly digest: boolean
   readonly createdMs: number
-  /** The time at which the next step takes over unless delivery is confirmed. Undefined if there is no next step. */
+  /**
+   * The time at which the notification escalates unless delivery is confirmed. Undefined on the last escalation step.
+   */
   readonly nextStepMs?: number
   readonly state: 'open' | 'confirmed' | 'exhausted'
 }

@@ -6,7 +6,8 @@ export type AlertPolicy = {
   readonly channels: readonly ChannelPolicy[]
   readonly receivers: readonly ReceiverPolicy[]
   /**
-   * The first matching route applies, and with `goOn` the next match applies too. The last route matches everything.
+   * The routes, in order. The first match applies, and matching continues if it has `goOn` set. The last route matches
+   * everything.
    */
   readonly routes: readonly RoutePolicy[]
   readonly inhibitions: readonly InhibitionPolicy[]
@@ -18,7 +19,10 @@ export type AlertPolicy = {
   /** A message that is still undelivered after this time becomes a dead letter. */
   readonly expireAfterMs: number
   readonly quietHours?: QuietHours
-  /** How long this relay waits for the first relay. It is 0 on the first relay, and undefined if there is only one. */
+  /**
+   * How long this relay waits for the primary relay to deliver a message. It is 0 on the primary, and undefined without
+   * a second relay.
+   */
   readonly relayWaitMs?: number
   /** The names of the built-in alerts that are disabled. */
   readonly disabled: readonly string[]
@@ -70,7 +74,10 @@ export type RoutePolicy = {
 export type InhibitionPolicy = {
   readonly source: readonly string[]
   readonly target: readonly string[]
-  /** The labels to compare, as `host` or as `host=node` (source label, target label). One equal pair is enough. */
+  /**
+   * The labels to compare, written as `LABEL` or `SOURCE_LABEL=TARGET_LABEL`. The rule applies if any one pair is
+   * equal.
+   */
   readonly equal: readonly string[]
 }
 

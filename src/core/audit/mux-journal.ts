@@ -9,7 +9,8 @@ export type MuxJournal = {
   readonly lrm: 'active' | 'closed' | 'unknown'
   readonly crm: 'active' | 'closed' | 'unknown'
   /**
-   * The PIDs that were added as clients, newest last. Disconnects are logged only by the client, so none is removed.
+   * The PIDs of the clients that connected to watchdog-mux, newest last. None is removed, because watchdog-mux does not
+   * log disconnects.
    */
   readonly clients: readonly number[]
   readonly softdog?: { readonly marginS?: number; readonly nowayout?: boolean; readonly noboot?: boolean }

@@ -38,7 +38,8 @@ type NodeRef = { readonly cluster: string; readonly node: string }
 
 /**
  * Reports a watchdog device that is open although the node does not self-fence. If HA has services, the device will be
- * used again; otherwise it is a needless risk that every fresh install has. Any client here is the HA manager.
+ * used again; otherwise it is a needless risk that every fresh install has. If watchdog-mux has a client at this point,
+ * it is the HA manager.
  */
 function openDeviceFinding(
   facts: NodeFacts,

@@ -21,11 +21,11 @@ export function fencesItself(facts: NodeFacts): boolean | undefined {
 /** Reports whether the LRM or the HA manager feeds the watchdog. If so, killing that process resets the node. */
 export function isClient(facts: NodeFacts): boolean | undefined {
   const { inside, lrm, master, journal } = facts
-  // The marker is stale if watchdog-mux is not running.
+  // The file /run/watchdog-mux.active is stale if watchdog-mux is not running.
   if (inside !== undefined) return inside.marker && (inside.units['watchdog-mux']?.pid ?? 0) > 0
   if (lrm?.watchdog === 'active' || lrm?.state === 'active') return true
   if (journal !== undefined && (journal.lrm === 'active' || journal.crm === 'active')) return true
-  // The manager is also a client while there are services, but old versions do not report this.
+  // The HA manager also connects to watchdog-mux while HA has services, but old versions do not report this.
   return hasLrmReleasedWatchdog(facts) && (!master || journal?.crm === 'closed') ? false : undefined
 }
 

@@ -61,7 +61,7 @@ function nextLoss(audited: AuditedCluster, about: { readonly cluster: string }):
 }
 
 function fencingNodes({ nodes, model }: AuditedCluster): readonly string[] {
-  // The manager may report HA as disarmed while a busy LRM still holds its watchdog.
+  // The HA manager may report HA as disarmed while a busy local resource manager (LRM) still has its watchdog open.
   const isDisarmed = model?.ha?.value.armed === 'disarmed'
   const fences = (facts: NodeFacts) => (isDisarmed ? facts.lrm?.watchdog === 'active' : fencesItself(facts) === true)
   return nodes.filter((facts) => facts.online !== false && fences(facts)).map(({ node }) => node)

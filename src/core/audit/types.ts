@@ -52,7 +52,7 @@ export type AuditedGuest = Diagnosis & { readonly guest: GuestModel }
 
 export type AuditedCluster = {
   readonly cluster: string
-  /** Undefined if nothing is known about the cluster. */
+  /** The merged state of the cluster, or undefined if nothing is known about it. */
   readonly model?: ClusterModel
   readonly nodes: readonly NodeFacts[]
   readonly endpoints: readonly AuditedEndpoint[]
@@ -63,7 +63,9 @@ export type AuditedCluster = {
   readonly upsStages?: readonly UpsStage[]
 }
 
-/** A dependency of recovery or of alert delivery. `addresses` is empty if its name could not be resolved. */
+/**
+ * A service that host recovery or alert delivery depends on. `addresses` is empty if its name could not be resolved.
+ */
 export type AlertingDependency = {
   readonly what: 'power-device' | 'name-server' | 'gateway' | 'channel' | 'relay' | 'heartbeat'
   readonly name: string

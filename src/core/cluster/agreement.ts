@@ -30,7 +30,10 @@ export type Agreement = {
   /** The node whose view is trusted, which is the most recently read node with quorum. */
   readonly believed?: string
   readonly differences: readonly Difference[]
-  /** Describes a split brain, in which two quorate views exclude each other. No power may be cut while it lasts. */
+  /**
+   * A description of the split brain, if two nodes report quorum but do not see each other. No power may be cut while
+   * it lasts.
+   */
   readonly splitBrain?: string
   /**
    * The reason to doubt the trusted view: another quorate view lists different members, or a view without quorum sees a

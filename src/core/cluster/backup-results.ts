@@ -71,17 +71,20 @@ export function brokenBackups(
   return [...broken.values()]
 }
 
-/** Reports whether a run failed for a reason beyond its individual guests. A single-guest job blames its guest. */
+/**
+ * Reports whether a backup job failed as a whole. The failure of a job with a single guest is attributed to that guest
+ * instead.
+ */
 function isBroken(run: Run): boolean {
   if (endedOk(run)) return false
   const outcomes = Object.values(run.log?.guests ?? {})
   if (outcomes.length === 0) return run.id === ''
   if (outcomes.every(({ ok }) => ok)) return true
-  // The status `job errors` means that the job attempted all its guests.
+  // The status `job errors` means that the job tried to back up all its guests, and that only some of them failed.
   return run.id === '' && run.status !== 'job errors' && run.log?.unreached?.length !== 0
 }
 
-/** Reports whether a later run has finished whose log has not been read yet, and which may change the result. */
+/** Reports whether a later backup has finished whose log has not been read yet, and which may change the result. */
 export function isBackupUnread(tasks: readonly Task[], sinceS = 0, node?: string): boolean {
   return tasks.some(
     (task) =>

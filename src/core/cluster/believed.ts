@@ -14,7 +14,7 @@ export type TrustedReading<T> = {
   readonly since?: Read<T>['since']
 }
 
-/** The fields of a view that hold readings. The section `node` is stored as `own`. */
+/** The fields of a node's view that hold polled data. The data of the `node` section is stored in the field `own`. */
 export type ViewField = Exclude<Section, 'node'> | 'own'
 export type ViewFieldValue<F extends ViewField> = NonNullable<NodeView[F]>['value']
 

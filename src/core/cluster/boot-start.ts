@@ -4,7 +4,8 @@ import { endedOk, isAbout, isRunning } from './tasks.ts'
 import type { Task } from './types.ts'
 
 /**
- * `missed` means that the guest should have started at boot but did not. `unread` means that the log is not read yet.
+ * Whether a guest should be started. `missed` means that it should have started at boot but did not. `unread` means
+ * that the `startall` log has not been read yet.
  */
 export type BootVerdict =
   | { readonly is: 'missed' }
@@ -65,7 +66,10 @@ export function judgeBootStart(guest: GuestRef, boot: NodeBoot, tasks: readonly 
 
 /** The tasks that create a stopped guest. If the guest is started right away, that is a separate task. */
 const CREATION_TASKS = new Set(['qmcreate', 'qmrestore', 'vzcreate', 'vzrestore'])
-/** The ID of a clone task is the source guest (qemu-server, PVE/API2/Qemu.pm; pve-container, PVE/API2/LXC.pm). */
+/**
+ * Clone tasks are included because they are listed under the source guest, whose state they do not change (qemu-server,
+ * PVE/API2/Qemu.pm; pve-container, PVE/API2/LXC.pm).
+ */
 const STATE_PRESERVING_TASKS = new Set([...HARMLESS_TASKS, ...CREATION_TASKS, 'qmclone', 'vzclone'])
 
 /**
@@ -109,7 +113,7 @@ export function whyTaskListIncomplete({ node }: GuestRef, boot: NodeBoot, tasks:
 
 const truncatedListReason = (node: string) => `the task list of ${node} does not reach back to the boot`
 
-/** Returns the `startall` task of the boot. Any later one was started by a user. */
+/** Returns the `startall` task that the node ran at boot. Any later one was started by a user. */
 function startallTaskOf(node: string, { bootedS }: NodeBoot, tasks: readonly Task[]): Task | undefined {
   return tasks
     .filter((task) => task.node === node && task.type === 'startall' && isByRoot(task))
@@ -117,13 +121,18 @@ function startallTaskOf(node: string, { bootedS }: NodeBoot, tasks: readonly Tas
     .sort((a, b) => a.startS - b.startS)[0]
 }
 
-/** Reports whether the task list reaches back to `sinceS`. Finished tasks drop off it in the order of their start. */
+/**
+ * Reports whether a node's task list goes back to `sinceS`. Proxmox drops finished tasks from the list, oldest first.
+ */
 function isListedSince(node: string, sinceS: number, tasks: readonly Task[]): boolean {
   const listed = tasks.filter((task) => task.node === node && task.past !== true)
   return listed.length < TASK_LIST_LENGTH || listed.some((task) => !isRunning(task) && task.startS < sinceS)
 }
 
-/** Reports whether a task is a guest start by the boot. If `startall` is unknown, any start by root@pam may be one. */
+/**
+ * Reports whether a task started a guest as part of the boot. If the `startall` task is unknown, any start by root@pam
+ * counts.
+ */
 function isBootStartTask(task: Task, node: string, own: Task | undefined): boolean {
   if (!/^(?:qm|vz)start$/.test(task.type) || task.node !== node || !isByRoot(task)) return false
   return own === undefined || (task.startS >= own.startS && task.startS <= (own.endS ?? Number.POSITIVE_INFINITY))

@@ -5,7 +5,10 @@ import type { ClusterModel, GuestModel, NodeModel } from './model-types.ts'
 import { isRunning } from './tasks.ts'
 export type BootMemory = Readonly<Record<string, NodeBoot>>
 
-/** If a node has been up longer than this when first seen, its guests may have been started and stopped unobserved. */
+/**
+ * If a node has been up longer than this when it is first polled, its guests may have been started and stopped without
+ * the watchdog noticing.
+ */
 const OBSERVED_WITHIN_S = 1_800
 /** If no `startall` task appears within this time, the node has no guests to start or the task was missed. */
 const SETTLED_AFTER_S = 300
@@ -27,12 +30,12 @@ function watchBoot(before: BootMemory, node: NodeModel, model: ClusterModel): No
   const known = before[node.name]
   // Wait until the guests are known, or they would all appear to have arrived after the boot.
   if (known === undefined && model.sections.resources?.fresh !== true) return undefined
-  // Use only the node's own status, because the age of the rows that other nodes report is unknown.
+  // Use only the status that the node reports itself, because other nodes may report outdated data about it.
   if (own?.fresh !== true || online !== true) return known
   const { uptimeS, bootId } = own.value
   const isSame = known !== undefined && isSameBoot(known, uptimeS, bootId, own.at)
   const caught = isSame ? known.caught : known !== undefined || uptimeS <= OBSERVED_WITHIN_S
-  // Task times are on the clock of their node.
+  // Convert the boot time to the node's clock, which its task timestamps use.
   const bootedS = model.at.wallMs / 1000 - uptimeS - elapsedMs(own.at, model.at) / 1000 + (node.clockOffsetS ?? 0)
   const boot: NodeBoot = {
     number: isSame ? known.number : (known?.number ?? 0) + 1,
@@ -49,12 +52,18 @@ function watchBoot(before: BootMemory, node: NodeModel, model: ClusterModel): No
   return model.sections.tasks?.fresh === true ? withoutNew(boot, node.name, model) : boot
 }
 
-/** Reports whether a stopped guest has not run yet, having arrived or been set to `onboot` after its node booted. */
+/**
+ * Reports whether a stopped guest is still waiting for its first start, because it was added or set to `onboot` after
+ * its node booted.
+ */
 export function waitsForFirstStart({ id }: GuestModel, { steady, inUse }: NodeBoot): boolean {
   return !steady.includes(id) && !inUse.includes(id)
 }
 
-/** Removes guests that the tasks show to be newer than the boot. This is recorded because tasks drop off the list. */
+/**
+ * Removes the guests that were created after the boot from the boot record. The result is stored, because Proxmox soon
+ * drops old tasks from its list.
+ */
 function withoutNew(boot: NodeBoot, name: string, { guests, tasks }: ClusterModel): NodeBoot {
   const isNew = (guest: GuestModel) =>
     guest.node === name &&
@@ -111,7 +120,8 @@ function residentGuestsOf(
 }
 
 /**
- * Returns the guests in use. They are kept for the whole boot, so that a briefly missing row does not make a guest new.
+ * Returns the guests that have been used since the boot. They are remembered until the next boot, so that a guest that
+ * is briefly unlisted is not mistaken for a new one.
  */
 function inUseOf(
   known: NodeBoot | undefined,

@@ -5,7 +5,10 @@ import { isRunning } from './tasks.ts'
 export type CleanStop = {
   readonly kind: 'rebooting' | 'shut-down'
   readonly at: At
-  /** True if the kind was guessed from a corosync leave message, which is the same for reboots and shutdowns. */
+  /**
+   * True if it is unknown whether this is a reboot or a shutdown, because corosync logs the same leave message for
+   * both.
+   */
   readonly isGuess?: true
 }
 /** The signs of an intentional shutdown or reboot, by node. They are kept until the node is back. */
@@ -14,12 +17,15 @@ export type StopSigns = Readonly<Record<string, CleanStop & { readonly gone: boo
 /** A host that was shut down on purpose triggers an alert after this time, in case it was forgotten. */
 export const SHUT_DOWN_MS = 3_600_000
 
-/** If the node is still up this long after a sign, the sign is dropped: a user probably just stopped all guests. */
+/** If a node is still up this long after it appeared to shut down, a user probably just stopped all its guests. */
 const UNCONFIRMED_STOP_MS = 300_000
 /** A node that has been gone this long no longer counts as cleanly stopped, and the usual rules apply again. */
 const FORGET_MS = 24 * 3_600_000
 
-/** Updates the stop signs from the cluster model. Call it on every evaluation with its previous result. */
+/**
+ * Updates the signs of intentional shutdowns and reboots from the cluster model. Call it on every evaluation with its
+ * previous result.
+ */
 export function watchStops(before: StopSigns, model: ClusterModel): StopSigns {
   const after: Record<string, StopSigns[string]> = {}
   for (const node of model.nodes) {
@@ -32,8 +38,8 @@ export function watchStops(before: StopSigns, model: ClusterModel): StopSigns {
     const ageMs = elapsedMs(at, model.at)
     const isBack = known?.gone === true && node.isThere === true && sign === undefined
     const isOver = ageMs > (gone ? FORGET_MS : UNCONFIRMED_STOP_MS)
-    // An LRM in maintenance for a reboot stays there until the node is gone. If it is active again, it was just slow to
-    // leave.
+    // During a reboot the LRM stays in maintenance mode until the node goes down. If it is active again, it was only
+    // slow to leave an earlier maintenance.
     const hasLeftMaintenance = known?.byMaintenance && node.isThere === true && node.lrm?.mode === 'active'
     if (isBack || (sign === undefined && (isOver || hasLeftMaintenance))) continue
     const byMaintenance = sign === undefined ? known?.byMaintenance : node.lrm?.mode === 'maintenance'
@@ -48,7 +54,10 @@ export function goneCleanly(signs: StopSigns): Readonly<Record<string, CleanStop
   return Object.fromEntries(gone.map(([node, { kind, at }]) => [node, { kind, at }]))
 }
 
-/** Merges both sources of clean stops. Journal entries override cluster signs, unless they are only guesses. */
+/**
+ * Merges the clean stops found in the cluster state with those found in journals. The journals take precedence unless
+ * their result is a guess.
+ */
 export function allStops<S extends CleanStop = CleanStop>(
   signs: Readonly<Record<string, S>>,
   fromJournals: Readonly<Record<string, NoInfer<S>>>,
@@ -60,7 +69,7 @@ export function allStops<S extends CleanStop = CleanStop>(
 }
 
 /**
- * Returns the kind of stop that a node shows signs of. A `stopall` task may mean a reboot, a shutdown or neither, so it
+ * Returns whether a node appears to be rebooting or shutting down. A `stopall` task may mean either or neither, so it
  * is treated as a reboot, which has the shorter grace period.
  */
 function signOf({ name, isThere, stopping }: NodeModel, { tasks }: ClusterModel): CleanStop['kind'] | undefined {

@@ -2,15 +2,15 @@ import { list } from '../phrase.ts'
 import { memberFactKey, reportedConcurrently } from './since.ts'
 import type { ClusterStatus, Read } from './types.ts'
 
-/** A disagreement between recently read views. */
+/** A point on which the nodes currently disagree about the state of the cluster. */
 export type Difference = {
   readonly about: 'membership' | 'quorum' | 'configuration'
-  /** For `membership`, the node that only some views list as a member. */
+  /** If the nodes disagree about membership, the node that only some of them list as a member. */
   readonly node?: string
   readonly sentence: string
 }
 
-/** A view, reduced to the fields that are compared. */
+/** One node's view of the cluster, reduced to the fields that are compared. */
 export type ComparableView = {
   readonly node: string
   readonly status: ClusterStatus
@@ -37,7 +37,8 @@ type RatedDifference = Difference & { readonly isDoubt: boolean }
 function membership(comparables: readonly ComparableView[], name: string): RatedDifference[] {
   const [seers, deniers] = splitByAnswer(comparables, memberFactKey(name), (comparable) => sees(comparable, name))
   if (seers.length === 0 || deniers.length === 0) return []
-  // A node without quorum always sees itself and often no other node, so neither fact casts doubt.
+  // A node without quorum always sees itself and often no other node, so neither is a reason to distrust the quorate
+  // nodes.
   const others = seers.filter((comparable) => comparable.quorate || comparable.node !== name)
   return [
     {
@@ -72,7 +73,10 @@ function configuration(comparables: readonly ComparableView[]): RatedDifference[
   return [{ about: 'configuration', sentence: `corosync.conf differs: ${list(words)}.`, isDoubt: false }]
 }
 
-/** Splits the views by their answer on one point, ignoring those that were last read before the answer changed. */
+/**
+ * Splits the views into two groups by a yes-or-no fact. Views that were last polled before the fact changed are
+ * ignored.
+ */
 function splitByAnswer(
   comparables: readonly ComparableView[],
   point: string,

@@ -19,7 +19,9 @@ export type PeersSources = PeersOptions & {
   readonly outsiders?: readonly ClusterHost[]
 }
 
-/** Returns the view of the cluster that the guards use, or undefined until a node has reported its status. */
+/**
+ * Returns the cluster state that the power cycle safety checks use, or undefined until a node has reported its status.
+ */
 export function peersView(
   views: ClusterViews,
   hosts: readonly ClusterHost[],
@@ -88,7 +90,7 @@ function bootsOf(nodes: readonly NodeModel[]): NonNullable<PeersView['boots']> {
   return Object.fromEntries(reported)
 }
 
-/** Drops the clean stops of nodes that are present, because they have either not stopped yet or are back. */
+/** Ignores the clean stops of nodes that are online, because they have either not stopped yet or are already back. */
 function cleanStopsOfGone(stops: Readonly<Record<string, CleanStop>>, nodes: readonly NodeModel[]) {
   const there = new Set(nodes.filter(({ isThere }) => isThere === true).map(({ name }) => name))
   return Object.fromEntries(Object.entries(stops).filter(([node]) => !there.has(node)))

@@ -4,7 +4,7 @@ import type { Read, Section } from './types.ts'
 /** The default poll interval of the most frequently read sections. */
 export const DEFAULT_POLL_MS = 15_000
 
-/** Views older than this are not used for decisions. The guards apply the same limit. */
+/** Cluster data older than this is not used for decisions. The power cycle safety checks apply the same limit. */
 export const VIEW_LIMIT_MS = 60_000
 
 const MINUTE = 60_000

@@ -1,7 +1,10 @@
 import type { ClusterModel, GuestModel } from './model-types.ts'
 import type { Replication } from './types.ts'
 
-/** Matches the tags joined by `;`, as they appear in the metrics, so that Prometheus rules can use the same pattern. */
+/**
+ * Matches the tags that silence a guest's alerts. The tags are joined by `;`, as in the metrics, so that Prometheus
+ * rules can use the same pattern.
+ */
 export const SILENCED = /^(?:.*;)?(?:no-alert|maintenance)(?:;.*)?$/
 
 export function isSilenced({ tags }: Pick<GuestModel, 'tags'>): boolean {

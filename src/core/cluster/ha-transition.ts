@@ -5,7 +5,7 @@ import type { HaService, HaStatus } from './types.ts'
 export type HaTransition = {
   /** Describes the HA activity that cutting power would disturb. Undefined if HA is idle. */
   readonly busy?: string
-  /** The offline nodes whose failure HA is handling. Cutting their power disturbs nothing. */
+  /** The offline nodes that HA is fencing or recovering from. Cutting their power does not interfere with HA. */
   readonly fenced: readonly string[]
 }
 
@@ -14,12 +14,12 @@ export type HaTransition = {
  */
 const MOVING = new Set(['fence', 'recovery', 'migrate', 'relocate'])
 const LOST = new Set(['fence', 'recovery'])
-/** The states of a node that has stopped updating the manager, or whose lock the manager is acquiring. */
+/** The HA states of a node that has stopped reporting to the HA manager, or that is being fenced. */
 const NODE_LOST = new Set(['unknown', 'fence'])
 
 export function haTransition(model: ClusterModel): HaTransition {
   const { ha } = model
-  // A version that lacks the HA endpoint has no HA to disturb.
+  // If this Proxmox version has no HA API, there is no HA activity that a power cycle could interfere with.
   const missing = model.nodes.some(({ errors }) => errors.ha?.code === 'not-supported')
   if (ha === undefined) return missing ? { fenced: [] } : { busy: 'The HA status has not been read yet.', fenced: [] }
   if (!ha.fresh) {

@@ -7,7 +7,7 @@ import type { Backups, GuestConfig, GuestRow, HaStatus, Resources, Task } from '
 export type GuestSources = {
   readonly asked: ViewContext
   readonly resources: TrustedReading<Resources> | undefined
-  /** Reports whether a node is online in the trusted view. Without a trusted view it is always false. */
+  /** Reports whether a node is online according to a node with quorum. It returns false if no node has quorum. */
   readonly isOnline: (node: string) => boolean
   readonly ha: TrustedReading<HaStatus> | undefined
   readonly backups: TrustedReading<Backups> | undefined
@@ -15,7 +15,9 @@ export type GuestSources = {
   readonly results: BackupsByGuest
 }
 
-/** Builds the guests from the newest resource rows, with their settings, HA state and running task. */
+/**
+ * Builds a model of each guest from the latest cluster resource list, adding its settings, HA state and running task.
+ */
 export function judgeGuests(sources: GuestSources): readonly GuestModel[] {
   const { resources, ha, backups, tasks, results } = sources
   if (resources === undefined) return []
@@ -70,7 +72,10 @@ export function sidOf({ type, vmid }: { readonly type: GuestRow['type']; readonl
   return `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`
 }
 
-/** Reports whether a guest is running. This is unknown if its node is offline, because the rows are then outdated. */
+/**
+ * Reports whether a guest is running. Returns undefined if its node is offline, because the reported status is then
+ * outdated.
+ */
 function runningOf({ status, node }: GuestRow, { resources, isOnline }: GuestSources): boolean | undefined {
   if (resources?.fresh !== true || !isOnline(node)) return undefined
   if (status === 'stopped') return false

@@ -86,7 +86,10 @@ function presence(name: string, { views, agreement }: ViewContext): boolean | un
   return own.status.value.members.length === 1 ? false : undefined
 }
 
-/** Reports whether a node is in HA maintenance. If the requester is unknown, an operator is assumed. */
+/**
+ * Reports whether a node is in HA maintenance mode. If it is unknown who requested it, an operator is assumed to have
+ * done so.
+ */
 function inMaintenance(name: string, ha: HaStatus | undefined, isThere: boolean | undefined): boolean {
   if (ha === undefined) return false
   const { maintenanceWanted } = ha
@@ -110,7 +113,7 @@ function stoppingOf(
   const lrm = ha && lrmOf(name, ha)
   if (lrm === undefined) return undefined
   const { mode, state } = lrm
-  // The status text of an offline node dates from its last minutes, so it is ignored.
+  // Ignore the status text of an offline node, because it has not been updated since the node went down.
   const words = isThere === true && !lrm.dead ? `${state} ${lrm.words}` : ''
   if (mode === 'restart' || /\bre(?:start|boot) mode\b/.test(words)) return 'rebooting'
   if (mode === 'shutdown' || /\bshutdown (?:mode|request)\b/.test(words)) return 'shut-down'

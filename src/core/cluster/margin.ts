@@ -1,7 +1,10 @@
 import type { QDevice, QuorumMargin } from '../state/features/update-observation.ts'
 import type { ClusterStatus, NodeVotes } from './types.ts'
 
-/** Returns the margin of the cluster as a whole, which is what alerts, metrics and screens report. */
+/**
+ * Returns the quorum margin of the cluster as a whole, which is the one shown in alerts, metrics and the user
+ * interface.
+ */
 export function reportedMargin({ margin }: { readonly margin?: QuorumMargin }): QuorumMargin | undefined {
   return margin?.withQdevice ?? margin
 }
@@ -14,7 +17,7 @@ export function marginOf(
   connected: number,
 ): QuorumMargin {
   const margin = quorumMargin(status, votes, qdevice)
-  // Votes that reach only one node are lost with that node, so they add no margin.
+  // If only one node is connected to the QDevice, its votes are lost along with that node and so add no margin.
   if (qdevice?.state !== 'failed' || connected < 2) return margin
   const others = quorumMargin(status, votes, { ...qdevice, state: 'connected' })
   const survivesFailures = Math.max(margin.survivesFailures, Math.min(others.survivesFailures, connected - 1))

@@ -4,11 +4,11 @@ import { NO_NODE } from '../state/policy.ts'
 import { policyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 
-/** The fields of a host by which its Proxmox node is found. */
+/** The fields of a configured host that are used to find its Proxmox node. */
 export type ClusterHost = {
   readonly name: string
   readonly address: string
-  /** The configured `hosts[].node`. */
+  /** The node name from `hosts[].node` in the configuration. */
   readonly node?: string
   /** The IP addresses that `address` resolved to, if it is a name. */
   readonly resolved?: readonly string[]
@@ -17,8 +17,8 @@ export type ClusterHost = {
 type Node = { readonly name: string; readonly ip?: string }
 
 /**
- * Returns the name of each node's host. Every feature uses this one matching. The rules are tried in order, and a rule pairs
- * a node with a host only if neither has a second candidate.
+ * Maps each Proxmox node to its configured host. All features use this mapping. The matching rules are tried in order,
+ * and a rule pairs a node with a host only if the match is unambiguous.
  */
 export function hostsByNode(nodes: readonly Node[], hosts: readonly ClusterHost[]): ReadonlyMap<string, string> {
   const found = new Map<string, string>()
@@ -62,7 +62,7 @@ function hasShortName({ name, address }: ClusterHost, node: Node): boolean {
   return [name, address].some((full) => !/^[\d.]+$/.test(full) && isSame(full.split('.')[0], node.name))
 }
 
-/** Returns the nodes of the hosts with these names. */
+/** Returns the Proxmox nodes that belong to the named hosts. */
 export function nodesOf(
   names: readonly string[],
   nodes: readonly Node[],
@@ -72,7 +72,10 @@ export function nodesOf(
   return [...hostsByNode(nodes, hosts)].filter(([, host]) => names.includes(host)).map(([node]) => node)
 }
 
-/** The hosts of a cluster with the nodes that the guards were given, for callers that cannot resolve names themselves. */
+/**
+ * Returns the hosts of a cluster with the nodes that they were already matched to. It is for callers that cannot
+ * resolve host names.
+ */
 export function matchedHosts(state: State, cluster: string): readonly ClusterHost[] {
   const { nodeNames = {} } = feedsOf(state).peers[cluster] ?? {}
   const hosts = policyIndex(state.policy).clusters.get(cluster) ?? []
@@ -113,7 +116,10 @@ export function unmatchedHosts(
   return unmatched
 }
 
-/** Says why a host may be a node that it is not matched to. Returns undefined if there is no such doubt. */
+/**
+ * Explains why a host may be a Proxmox node although it is not matched to one. Returns undefined if there is no reason
+ * to think so.
+ */
 export function whyUnmatched(state: State, host: string): string | undefined {
   for (const { unmatched } of Object.values(feedsOf(state).peers)) {
     if (unmatched !== undefined && Object.hasOwn(unmatched, host)) return unmatched[host]

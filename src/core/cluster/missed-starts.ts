@@ -10,14 +10,14 @@ import type { GuestConfig, Task } from './types.ts'
 /** The start attempts by node. Each guest is tried once per boot, whatever the outcome. */
 export type MissedStarts = Readonly<Record<string, TriedStarts>>
 type TriedStarts = {
-  /** The `NodeBoot.number` of the boot that these attempts belong to. */
+  /** The sequence number of the node boot that these start attempts belong to. */
   readonly boot: number
   readonly tried: readonly string[]
   /** The time when the startup delay of the last started guest ends. */
   readonly nextAt?: At
 }
 
-/** A guest that should be checked once more and then started. */
+/** A guest that did not start when its node booted. It is checked once more before it is started. */
 export type MissedStart = {
   readonly guest: GuestModel
   readonly node: string
@@ -28,9 +28,12 @@ export type MissedStart = {
 
 export type StartStep = {
   readonly state: MissedStarts
-  /** The guest to start, which `state` already records as tried. Ask for the next one when this start has finished. */
+  /**
+   * The guest to start, which `state` already records as attempted. The caller must finish this start before it
+   * requests the next.
+   */
   readonly start?: MissedStart
-  /** No guest is due before this time, unless the cluster changes. */
+  /** The earliest time at which another guest can be started, unless the cluster changes. */
   readonly waitUntil?: At
 }
 

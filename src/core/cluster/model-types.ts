@@ -46,7 +46,7 @@ export type ClusterModel = {
   readonly ceph?: TrustedReading<Ceph>
   /** The age and freshness of the newest reading of each cluster-wide section. */
   readonly sections: Readonly<Partial<Record<Section, SectionState>>>
-  /** The endpoints that have not returned a view. */
+  /** The API endpoints that have not responded successfully yet, with their errors. */
   readonly unreached: Readonly<Record<string, ReadError>>
 }
 
@@ -74,13 +74,13 @@ export type NodeModel = {
    */
   readonly inMaintenance: boolean
   /**
-   * Whether other nodes see this one, preferring the views with quorum. If the cluster has no other node, whether it
-   * responds itself. Undefined if unknown.
+   * Whether the other nodes see this node, preferring those with quorum. For a standalone node, whether it responds.
+   * Undefined if unknown.
    */
   readonly isThere?: boolean
-  /** This is set if the last status of the node's LRM indicates a clean stop. */
+  /** The kind of clean stop, if the last status of the node's local resource manager (LRM) indicates one. */
   readonly stopping?: 'rebooting' | 'shut-down'
-  /** The node's resource row, which is present only while the node is online. */
+  /** The node's entry in the cluster resource list. It is set only while the node is online. */
   readonly row?: NodeRow
   readonly own?: TrustedReading<NodeStatus>
   readonly uptimeS?: number
@@ -107,11 +107,11 @@ export type GuestModel = {
   readonly tags: readonly string[]
   readonly lock?: string
   /**
-   * Undefined if the guest's node is offline or the row comes from a node without quorum. Such a node keeps reporting
-   * guests on other nodes as `running` long after they have stopped.
+   * Whether the guest is running. Undefined if its node is offline or the data comes from a node without quorum, which
+   * keeps reporting guests on other nodes as `running` long after they have stopped.
    */
   readonly running?: boolean
-  /** The guest's resource row as it was last reported. */
+  /** The guest's latest entry in the cluster resource list. */
   readonly row: GuestRow
   readonly ageMs: number
   /** The guest's current and requested HA state. Undefined if HA does not manage it. */
@@ -145,7 +145,7 @@ export type StorageModel = {
   readonly type: string
   readonly content: string
   readonly shared: boolean
-  /** Undefined if the state is unknown, for example because the node is offline. */
+  /** Whether the storage is active. Undefined if this is unknown, for example because the node is offline. */
   readonly active?: boolean
   readonly usedBytes: number
   readonly totalBytes: number
@@ -162,5 +162,5 @@ export type GuestBackup = {
   readonly status: string
 }
 
-/** A backup job that ended before it reached all its guests, which have not all been backed up since. */
+/** A backup job that ended early, leaving guests that have not been backed up since. */
 export type BrokenBackup = { readonly node: string; readonly endS: number; readonly status: string }

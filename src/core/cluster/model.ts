@@ -21,7 +21,9 @@ import { tasksOf } from './tasks.ts'
 import type { ClusterViews, HaStatus, Section } from './types.ts'
 import { SECTIONS } from './types.ts'
 
-/** Compares and merges the views of one cluster into the model that the UI, metrics, alerts and guards use. */
+/**
+ * Compares and merges the views of a cluster's nodes into the model that the UI, metrics, alerts and safety checks use.
+ */
 export function judgeCluster(views: ClusterViews, now: At, pollMs = DEFAULT_POLL_MS): ClusterModel {
   const agreement = compareViews(views, now, pollMs)
   const asked: ViewContext = { views, agreement, now, pollMs }
@@ -64,8 +66,8 @@ export function judgeCluster(views: ClusterViews, now: At, pollMs = DEFAULT_POLL
 }
 
 /**
- * Returns the QDevice state that each member reports. The last reading of a node that has left is from its shutdown, which
- * stops the daemon early.
+ * Returns the QDevice state that each online node reports. Offline nodes are ignored, because their QDevice daemon was
+ * already stopped when they were last polled.
  */
 function qdevicesOf(asked: ViewContext, isOnline: (node: string) => boolean): readonly TrustedReading<QDevice>[] {
   return Object.values(asked.views.views)
@@ -74,7 +76,10 @@ function qdevicesOf(asked: ViewContext, isOnline: (node: string) => boolean): re
     .filter(({ fresh }) => fresh)
 }
 
-/** Returns the HA status from a responding node. It prefers one with quorum, because the others have frozen data. */
+/**
+ * Returns the HA status from a responding node. It prefers a node with quorum, because the data of the others no longer
+ * changes.
+ */
 function lastHaOf(asked: ViewContext): HaStatus | undefined {
   const reported = (wanted: ViewQuality) =>
     Object.values(asked.views.views)
@@ -95,7 +100,8 @@ function lastKnownReading<F extends ViewField>(
 }
 
 /**
- * Merges the replication jobs. Only the source node reports a job, and that changes on migration, so the newest wins.
+ * Merges the replication jobs of all nodes. A job is reported by its source node, which changes on migration, so the
+ * newest report is used.
  */
 function replicationOf(asked: ViewContext): readonly ReplicationModel[] {
   const jobs = new Map<string, ReplicationModel>()

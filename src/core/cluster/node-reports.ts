@@ -5,7 +5,10 @@ import { parseLine } from '../reboots/journal-line.ts'
 const PACKAGE = 'proxmox-watchdog-node'
 const MAX_MESSAGE_LENGTH = 500
 
-/** The prefixes of the alarms from deploy/node/lib/. Nodes may run an older package, so these must keep working. */
+/**
+ * The prefixes of the journal messages that the scripts in deploy/node/lib/ log. Nodes may run an older package, so do
+ * not remove any.
+ */
 const ALARMS: readonly (readonly [string, EventCode])[] = [
   ['boot gate: gave up ', 'boot-gate-timed-out'],
   ['network rescue: failed to ', 'network-rescue-failed'],

@@ -6,7 +6,7 @@ import type { ClusterModel } from './model-types.ts'
 import { FIRST_READ_KEY, memberFactKey } from './since.ts'
 import type { ClusterViews, NodeView } from './types.ts'
 
-/** A node that had been offline this long when quorum was lost is assumed not to have returned at that moment. */
+/** If a node had been offline this long when quorum was lost, it is assumed to still be offline. */
 const LONG_AWAY_MS = 600_000
 
 /**
@@ -35,7 +35,7 @@ export function peerReportOn(
 }
 
 /**
- * Collects the votes outside the responding nodes, none of which has quorum. If those votes cannot form a quorum
+ * Counts the votes of the unreachable nodes when no responding node has quorum. If those votes cannot form a quorum
  * either, the whole cluster has lost it until a node returns. If they can, the responding nodes may be the isolated
  * side.
  */
@@ -49,7 +49,7 @@ function votesElsewhere(
 ): UnseenVotes | undefined {
   const all = Object.values(views)
   const witnesses = heard.flatMap((view) => views[view.node] ?? [])
-  // The voters are unknown until these sections have been read.
+  // The votes cannot be counted until the vote configuration and the QDevice status have been read.
   if (!all.some((view) => isRead(view, 'votes')) || !witnesses.every((view) => isRead(view, 'qdevice')))
     return undefined
   // Both values come from corosync.conf, so they are valid even without quorum.
@@ -57,7 +57,8 @@ function votesElsewhere(
   const device = all.flatMap(({ qdevice }) => qdevice?.value ?? []).find(({ state }) => state !== 'none')
   const names = new Set([...nodes.map(({ name }) => name), ...votes.map((each) => each.node)])
   const { neededVotes, votesOf, qdeviceVotes } = expectedVotes([...names], votes, device)
-  // A node counts as present only if all responding nodes see it. Otherwise it may be on the other side.
+  // A node counts as present only if all responding nodes see it. Otherwise it may be on the other side of a network
+  // partition.
   const isThere = (name: string) => heard.every(({ node: own, sees }) => own === name || sees.includes(name))
   const isOff = (name: string) => stopped(name) || witnesses.some((view) => wasLongAway(view, name))
   const missing = [...names].filter((name) => name === node || !isThere(name))
@@ -87,7 +88,7 @@ function hasNoQdevice(view: NodeView | undefined): boolean {
   return view?.qdevice !== undefined && ['none', 'failed'].includes(view.qdevice.value.state)
 }
 
-/** Reports whether this view saw the node offline long before it lost quorum itself. */
+/** Reports whether the polled node saw the named node go offline long before it lost quorum itself. */
 function wasLongAway({ status }: NodeView, name: string): boolean {
   const lostAt = status?.since?.quorum
   const awayAt = status?.since?.[memberFactKey(name)] ?? status?.since?.[FIRST_READ_KEY]

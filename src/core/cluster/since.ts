@@ -2,7 +2,7 @@ import type { QDevice } from '../state/features/update-observation.ts'
 import { type At, elapsedMs } from '../time.ts'
 import type { ClusterStatus, HaStatus, Read, Section } from './types.ts'
 
-/** Extracts, for each section, the named facts on which nodes can contradict each other. */
+/** For each polled section, a function that extracts the values on which nodes can disagree. */
 const COMPARED_FACTS: Readonly<Partial<Record<Section, (value: never) => Readonly<Record<string, unknown>>>>> = {
   status: ({ quorate, configVersion, members }: ClusterStatus) => ({
     quorum: quorate,
@@ -25,9 +25,7 @@ export function memberFactKey(node: string): string {
   return `member ${node}`
 }
 
-/**
- * Annotates a new reading with the time since which each fact has had its value, using the previous reading `before`.
- */
+/** Records in a new reading when each compared value last changed, based on the previous reading `before`. */
 export function withChangeTimes<T>(section: Section, before: Read<T> | undefined, read: Read<T>): Read<T> {
   const pointsOf = COMPARED_FACTS[section] as ((value: T) => Readonly<Record<string, unknown>>) | undefined
   if (pointsOf === undefined) return read
@@ -43,14 +41,14 @@ export function withChangeTimes<T>(section: Section, before: Read<T> | undefined
   }
 }
 
-/** Nodes may notice and report the same change up to this far apart. */
+/** The maximum time between two nodes reporting the same change. */
 const SETTLE_MS = 5_000
 
 type Dated = Pick<Read<unknown>, 'at' | 'since'>
 
 /**
- * Reports whether two nodes held their different values for a fact at the same time. Nodes are polled at different
- * times, so a reading from before a change does not contradict one from after it.
+ * Reports whether two nodes reported conflicting values at the same time. Nodes are polled at different times, so a
+ * reading from before a change does not contradict one from after it.
  */
 export function reportedConcurrently(a: Dated, b: Dated, point: string): boolean {
   const until = elapsedMs(a.at, b.at) < 0 ? b.at : a.at

@@ -15,7 +15,7 @@ export function tasksOf(asked: ViewContext, isOnline: (node: string) => boolean)
     if (reading?.fresh !== true) continue
     for (const task of reading.value) {
       const known = byId.get(task.upid)
-      // The node that runs a task is authoritative, but a finished task never becomes running again.
+      // Prefer the report of the node that runs the task, but never change a finished task back to running.
       const isNews = task.node === view.node && known?.endS === undefined
       if (isNews || (known?.log === 'unread' && task.endS !== undefined && task.log !== 'unread'))
         byId.set(task.upid, task)

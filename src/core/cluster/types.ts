@@ -6,7 +6,8 @@ export type Read<T> = {
   readonly at: At
   readonly value: T
   /**
-   * The time of the last change of each fact defined in since.ts. A missing entry means that no change was observed.
+   * The time when each value that is compared between nodes last changed (see since.ts). A missing entry means that no
+   * change was observed.
    */
   readonly since?: Readonly<Record<string, At>>
 }
@@ -89,14 +90,14 @@ export type ClusterViews = {
   /** The name of the cluster in Proxmox, once a view has reported it. */
   readonly ownName?: string
   readonly views: Readonly<Record<string, NodeView>>
-  /** The endpoints that have not returned a view yet, with their errors. */
+  /** The API endpoints that have not responded successfully yet, with their errors. */
   readonly unreached: Readonly<Record<string, ReadError>>
 }
 
 export type ApiVersion = { readonly version: string; readonly release: string; readonly repoId: string }
 
 export type ClusterStatus = {
-  /** Undefined for a standalone node. */
+  /** The name of the cluster, or undefined for a standalone node. */
   readonly name?: string
   readonly quorate: boolean
   readonly configVersion?: number
@@ -122,7 +123,7 @@ export type HaStatus = {
   readonly resourceMode?: string
   readonly lrms: readonly Lrm[]
   readonly services: readonly HaService[]
-  /** The state of each node according to the manager: online, maintenance, unknown, fence or gone. */
+  /** The state of each node according to the HA manager: online, maintenance, unknown, fence or gone. */
   readonly nodeStates: Readonly<Record<string, string>>
   /** The nodes that an operator has put into maintenance. Undefined if the manager status could not be read. */
   readonly maintenanceWanted?: readonly string[]
@@ -268,7 +269,7 @@ export type Replication = {
   readonly durationS: number
   readonly error?: string
   readonly schedule?: string
-  /** This is set if the job is intentionally not running. */
+  /** The reason why the job is intentionally not running, if there is one. */
   readonly idle?: 'disabled' | 'being removed'
 }
 
@@ -285,8 +286,7 @@ export type NodeStatus = {
   readonly rootUsedBytes: number
   readonly rootTotalBytes: number
   /**
-   * The node's clock in its response, and the watchdog's clock midway through the request, in seconds. They give the
-   * skew.
+   * The node's time and the watchdog's time midway through the request, in seconds. Their difference is the clock skew.
    */
   readonly clockS?: number
   readonly clockOursS?: number

@@ -20,7 +20,7 @@ export type RecoveryContext = {
   /** The tracking state of all VMs in the cluster, by ID. */
   readonly tracks: ReadonlyMap<string, GuestTrack>
   readonly policy: GuestRecoveryPolicy
-  /** The hold that applies to the whole site, as returned by `siteHold`. */
+  /** The site-wide condition that blocks all VM resets, if there is one. */
   readonly site: Hold | undefined
   readonly now: At
 }
@@ -28,7 +28,7 @@ export type RecoveryContext = {
 export type RecoveryDecision =
   | { readonly do: 'nothing'; readonly track: GuestTrack }
   | { readonly do: 'hold'; readonly track: GuestTrack; readonly hold: Hold }
-  /** `track` already counts the reset against the budget, and must be stored before the reset is sent. */
+  /** The reset is already counted in `track`, which must be stored before the reset is sent. */
   | { readonly do: 'reset'; readonly track: GuestTrack }
 
 export function isExcluded({ tags }: GuestModel): boolean {
@@ -130,14 +130,16 @@ function withResetCounted({ record, signs }: GuestTrack, now: At): GuestTrack {
   }
 }
 
-/** Whether a record still limits resets, and must be kept even if its VM is no longer listed. */
+/**
+ * Reports whether a VM was reset within the last day. Its record must then be kept, even if the VM is no longer listed.
+ */
 export function hasSpentBudget({ record }: GuestTrack, now: At): boolean {
   return record.resets.some((at) => elapsedMs(at, now) < DAY_MS)
 }
 
 /**
- * Returns the state of the watchdog that blocks resetting a hung VM. Dry-run is returned last, because it implies that
- * nothing else blocks the reset.
+ * Returns the watchdog-wide condition that blocks resetting a hung VM, if any. Dry-run mode is checked last, because
+ * reporting it implies that nothing else blocks the reset.
  */
 export function siteHold(state: State, target: HoldTarget, now: At): Hold | undefined {
   const [hold] = holdsOn(state, 'guest-recovery', target, now)

@@ -14,11 +14,15 @@ import type {
 import { type At, elapsedMs } from '../time.ts'
 
 /**
- * The tracking state after new evidence. `witness` is set if the evidence revealed an expiry that was not yet counted.
+ * The updated tracking state of a VM. `witness` names the source if it revealed a watchdog expiry that was not yet
+ * counted.
  */
 export type TrackUpdate = GuestTrack & { readonly witness?: ResetSource }
 
-/** How long the journal and the agent get to explain a restart before it counts as a probable reset. */
+/**
+ * How long to wait for the journal or the guest agent to explain a VM restart before it counts as a probable watchdog
+ * reset.
+ */
 export const SETTLE_MS = 180_000
 /** The maximum delay with which the journal may show an expiry that another source has already reported. */
 const JOURNAL_LAG_MS = 3_600_000
@@ -98,8 +102,8 @@ export function recordGuestBoot({ record, signs }: GuestTrack, boot: GuestBoot, 
 const RESTARTING_TASK = /^(?:qm(?:reset|reboot|start|stop|shutdown|rollback|restore|resume)|qmigrate|ha\w+)$/
 
 /**
- * Classifies a restart that the agent did not explain. `device` is the active watchdog, and `tasks` are those since
- * then.
+ * Classifies a VM restart that the guest agent did not explain. `device` is the VM's active watchdog, and `tasks` are
+ * the Proxmox tasks around the restart.
  */
 export function judgeRestart(
   { record, signs }: GuestTrack,
@@ -117,8 +121,8 @@ export function judgeRestart(
 }
 
 /**
- * Records an expiry. Each source reports it only once, so a first report that follows another source's is the same
- * expiry.
+ * Records a watchdog expiry. If another source already reported one that this source has not, both are treated as the
+ * same expiry.
  */
 function recordExpiry(track: GuestTrack, witness: ResetSource, now: At): TrackUpdate {
   return isAwaited(track, witness) ? markSeenBy(track, witness) : countExpiry(track, witness, now)

@@ -7,9 +7,9 @@ export function systemOf(id: string): GuestSystem | undefined {
 }
 
 /**
- * Makes systemd feed the i6300esb, now and after each boot. It takes a unit rather than two settings, since
- * modules-load.d obeys blacklists, and since another watchdog may take the name /dev/watchdog0 first. Without the
- * device, or if another program already feeds it, the unit does nothing.
+ * A script that makes systemd feed the i6300esb watchdog, now and after each boot. It installs a unit instead of static
+ * settings, because modules-load.d obeys blacklists and another watchdog may become /dev/watchdog0. The unit does
+ * nothing if the device is missing or another program already feeds it.
  */
 export const FEED_SCRIPT = String.raw`cat >/usr/local/sbin/feed-i6300esb <<'EOF'
 #!/bin/sh -e

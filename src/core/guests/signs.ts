@@ -6,7 +6,9 @@ const MINUTE_MS = 60_000
 /** The agent logs every call inside the guest, so an active VM is queried only this often. */
 const ROUTINE_MS = 5 * MINUTE_MS
 const MIN_MISSES = 3
-/** If a VM stays active this long without its agent responding, only the agent is gone and the VM is not hung. */
+/**
+ * If a VM stays active this long while its guest agent does not respond, the agent has stopped and the VM is not hung.
+ */
 const AGENT_GONE_MS = 10 * MINUTE_MS
 
 /** Records a status sample. If the previous one is older than `maxGapMs`, everything derived from it is discarded. */
@@ -105,7 +107,7 @@ export function dueAgentCalls<T extends TrackedGuest>(
     if (sample?.state !== 'running') return 'none'
     if (restart !== undefined) return 'urgent'
     if (recovers && isSuspect(each.track, now)) return misses > 0 ? 'urgent' : 'still'
-    // The first call after a start usually comes before the agent is up.
+    // Retry sooner after a VM starts, because the first call usually comes before the guest agent is running.
     return waitedMs(each) >= (sample.uptimeS * 1000 < ROUTINE_MS ? MINUTE_MS : ROUTINE_MS) ? 'routine' : 'none'
   }
   const { urgent, still, routine } = Object.groupBy(

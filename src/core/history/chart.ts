@@ -10,7 +10,7 @@ export function columnsOf(
   const columnS = (toS - fromS) / width
   return Array.from({ length: width }, (_, index) => {
     const beginS = fromS + index * columnS
-    // A sample covers its whole step, so a coarse sample fills several columns.
+    // A sample applies to its whole time step, so a low-resolution sample fills several columns.
     const inside = samples.filter(({ timeS }) => timeS < beginS + columnS && timeS + stepS > beginS)
     const values = inside.flatMap(({ value }) => (value === undefined ? [] : [value]))
     return values.length === 0 ? undefined : values.reduce((sum, value) => sum + value, 0) / values.length

@@ -6,8 +6,8 @@ export type HistorySeries = { readonly name: string; readonly unit: HistoryUnit;
 export type Summary = { readonly min: number; readonly avg: number; readonly max: number }
 
 /**
- * Combines the data of one or more members, such as the nodes of a cluster, into one series. A member without data at
- * some time is left out of the mean for that time.
+ * Combines the data of one or more sources, such as the nodes of a cluster, into one time series. A source that has no
+ * data at a given time is left out of the mean for that time.
  */
 export function seriesOf(recipe: SeriesDefinition, members: readonly (readonly Point[])[]): HistorySeries {
   const sums = new Map<number, { value: number; of: number; recorded: boolean }>()
@@ -59,7 +59,7 @@ export function resolutionS(points: readonly { readonly timeS: number }[]): numb
   return [...counts].sort(([stepA, a], [stepB, b]) => b - a || stepA - stepB)[0]?.[0]
 }
 
-/** Returns the points from `fromS` to `toS`, including the one whose step contains `fromS`. */
+/** Returns the points from `fromS` to `toS`, including the point whose time step contains `fromS`. */
 export function within<T extends { readonly timeS: number }>(
   points: readonly T[],
   fromS: number,
@@ -81,7 +81,7 @@ export function summaryOf(samples: readonly Sample[]): Summary | undefined {
   }
 }
 
-/** Returns the sample whose step contains `timeS`. */
+/** Returns the sample whose time step contains `timeS`. */
 export function sampleAt(samples: readonly Sample[], timeS: number, stepS: number): Sample | undefined {
   return samples.findLast((sample) => sample.timeS <= timeS && timeS < sample.timeS + stepS)
 }

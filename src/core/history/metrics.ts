@@ -11,7 +11,10 @@ export type HistoryUnit = 'ratio' | 'bytes-per-second' | 'load'
 export type SeriesDefinition = {
   readonly name: string
   readonly unit: HistoryUnit
-  /** Returns the value of a point. With `of` as the weight, members are averaged; without it they are summed. */
+  /**
+   * Returns the value of a data point. The values of several nodes or guests are summed, and then divided by the sum of
+   * their `of` values if that function is defined.
+   */
   readonly value: (values: Point['values']) => number | undefined
   readonly of?: (values: Point['values']) => number | undefined
 }

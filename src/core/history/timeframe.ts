@@ -11,7 +11,10 @@ export const TIMEFRAMES = [
 ] as const
 export type Timeframe = (typeof TIMEFRAMES)[number][0]
 
-/** Allows for the newest point, which is still incomplete, and for the length of the oldest point. */
+/**
+ * The tolerance at both ends of a timeframe, because the newest data point is incomplete and the oldest covers a whole
+ * interval.
+ */
 const SLACK_S = 60
 
 /**

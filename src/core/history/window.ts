@@ -43,7 +43,10 @@ function notUnderstood(option: string, text: string): { readonly sentence: strin
   return { sentence: `${option} ${text}: ${MOMENT_EXPECTED}.` }
 }
 
-/** Returns a range around a point. Older data is coarser, so the range widens with age. */
+/**
+ * Returns a time range around a point in time. Older data has a lower resolution, so the range is wider for older
+ * times.
+ */
 function aroundPoint(moment: Moment, nowMs: number, calendar: Calendar): Window {
   const { wallMs, length } = moment
   if (length === 'day') return { fromMs: wallMs, toMs: Math.min(nowMs, endOf(moment, calendar)) }
@@ -52,7 +55,7 @@ function aroundPoint(moment: Moment, nowMs: number, calendar: Calendar): Window 
   return { fromMs: wallMs - halfMs, toMs: Math.min(nowMs, wallMs + halfMs), atMs: wallMs }
 }
 
-/** Returns the end of a moment, which for a day is the following midnight. */
+/** Returns the given point in time, or the following midnight if the user gave only a day. */
 function endOf({ wallMs, length }: Moment, calendar: Calendar): number {
   if (length === 'moment') return wallMs
   const civil = calendar.civil(wallMs)

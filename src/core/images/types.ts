@@ -20,7 +20,7 @@ export type CheckedImage = {
   readonly newerTag?: string
   /** The newest tags within the same minor and major version, which are smaller upgrades than `newerTag`. */
   readonly closerTags?: readonly string[]
-  /** The reason why it is unknown whether an update exists, if none was found. */
+  /** The reason why the check could not determine whether an update exists. */
   readonly updatesUnknown?: string
   /** The URL of a page that lists the image's tags. */
   readonly link?: string

@@ -11,7 +11,10 @@ export type InventoryHost = {
 /** Docker assigns these addresses to its bridges on every machine, so they do not identify a guest. */
 const DOCKER_BRIDGE = /^172\.(?:1[7-9]|2\d|3[01])\.0\.1$/
 
-/** The values of `ostype` (pct.conf(5), qm.conf(5)) that rule out apt with systemd. */
+/**
+ * The values of `ostype` (pct.conf(5), qm.conf(5)) for systems that cannot be patched, because they lack apt or
+ * systemd.
+ */
 const UNPATCHABLE = /^(?:alpine|archlinux|centos|devuan|fedora|gentoo|nixos|opensuse|solaris|w\w+)$/
 
 /** Returns the guests as Ansible hosts in patching order: canaries first, and the guest that runs the watchdog last. */
@@ -31,7 +34,7 @@ export function inventoryOf(
     .toSorted((a, b) => rank(a.guest) - rank(b.guest) || a.guest.vmid - b.guest.vmid)
     .map(({ cluster, guest, groups }) => {
       const name = sanitizeName(guest.name)
-      // An address that two guests share could lead Ansible to the one that has no snapshot.
+      // Skip addresses that two guests share, because Ansible could otherwise patch the guest that has no snapshot.
       const own = guest.addresses.filter(
         (each) => (addresses.get(each) ?? 0) <= Number(guest.running !== false) && !DOCKER_BRIDGE.test(each),
       )
@@ -53,8 +56,8 @@ export function inventoryOf(
 }
 
 /**
- * Reports whether a patch run may be working on a guest. Ansible reports guests by their names in its inventory, and a name
- * that fits no guest of the cluster may be that of any guest.
+ * Reports whether a patch run may be working on a guest. Ansible reports guests by their inventory names, so an
+ * unrecognized name is assumed to match every guest.
  */
 export function mayBePatched(
   runs: readonly PatchRun[],

@@ -5,7 +5,7 @@ import type { At } from '../time.ts'
 import { shellWord } from '../visible.ts'
 
 export type GuestSnapshot = { readonly name: string; readonly description: string }
-/** Only Proxmox Backup Server verifies backups. */
+/** A backup of a guest. Only backups on a Proxmox Backup Server can be verified. */
 export type StoredBackup = { readonly volume: string; readonly createdS: number; readonly verified: boolean }
 
 export const SNAPSHOT_DESCRIPTION = 'Taken by proxmox-watchdog before patching; removed after a successful run.'

@@ -12,9 +12,9 @@ const MAY_BEGIN = /Linux version |^\S*\[ *\d+\.\d{3,9}[\] ]|kernel: \[ *\d/
 
 /** Lines can be logged slightly out of order, so the uptime must drop by more than this to indicate a new boot. */
 const OUT_OF_ORDER_S = 10
-/** rsyslog logs the programs of a new boot up to this long before it reads the first kernel message. */
+/** After a boot, rsyslog may log messages from programs for up to this long before it logs the first kernel message. */
 const BEFORE_BANNER_MS = 2_000
-/** Nothing is logged for at least this long between two boots. */
+/** The minimum gap in the log between two boots. */
 const BOOT_GAP_MS = 3_000
 
 /** Splits the lines of consecutive boots into one non-empty list per boot, oldest first. */
@@ -84,7 +84,10 @@ const MAX_OLD_CLUES = 2_000
 const MAY_BE_OLD_CLUE = /corosync|pmxcfs|pve-cluster|pve-ha-|watchdog-mux/
 const MAX_CHARACTERS = 4_096
 
-/** Keeps the start, clues and end of the newest boots in a log that may not fit in memory. */
+/**
+ * Keeps the first lines, last lines and relevant HA lines of the newest boots, because the whole log may not fit in
+ * memory.
+ */
 export class NewestBoots {
   readonly #borders = new BootBoundaryDetector()
   readonly #max: number

@@ -27,7 +27,7 @@ export function classifyReboot(given: RebootEvidence): RebootVerdict {
   const end = mergeBootEnd(given)
   const evidence = withHa(given, end)
   const findings = findingsOf(evidence, end)
-  // A certain finding takes precedence over a probable one, whatever its source.
+  // Prefer a cause that is certain to one that is only probable, regardless of its source.
   const best = findings.find(({ confidence }) => confidence === 'certain') ?? findings[0]
   const own = evidence.also.ownCycle
   if (own !== undefined) {
@@ -57,7 +57,10 @@ function findingsOf(evidence: RebootEvidence, end: BootEnd | undefined): readonl
   return heard?.cause === 'watchdog-reset' ? all.map((finding) => confirmed(finding, heard)) : all
 }
 
-/** Makes a finding certain if the journal shows what starved the watchdog and the kernel confirms that it fired. */
+/**
+ * Upgrades a diagnosis to certain if the journal shows why the watchdog was not fed and the kernel confirms that it
+ * fired.
+ */
 function confirmed(finding: RebootDiagnosis, heard: RebootDiagnosis): RebootDiagnosis {
   const starved = finding.cause === 'quorum-loss-fence' || finding.cause === 'ha-client-expired'
   if (!starved || finding.confidence === 'certain' || heard.confidence !== 'certain') return finding
@@ -72,7 +75,7 @@ function withHa(evidence: RebootEvidence, end: BootEnd | undefined): RebootEvide
   return { ...evidence, also: { ...evidence.also, haActive: true } }
 }
 
-/** The causes that leave the same journal, because the last half minute never reaches the disk. */
+/** The causes that cannot be told apart from the journal, because its last 30 seconds never reach the disk. */
 const UNLOGGED_CAUSES: readonly RebootCause[] = ['power-loss', 'panic', 'hard-reset', 'watchdog-reset', 'host-stall']
 
 function undetermined(evidence: RebootEvidence, end: BootEnd | undefined): RebootVerdict {

@@ -3,7 +3,10 @@ import { type ClueKind, KERNEL, PATTERNS } from './patterns.ts'
 
 export type Clue = { readonly kind: ClueKind; readonly line: JournalLine; readonly index: number }
 
-/** Returns all clues in the lines of one boot, in order. Timestamps are ignored, because the clock may have jumped. */
+/**
+ * Returns the lines of one boot that may explain a reboot, in order. Timestamps are ignored, because the clock may have
+ * jumped.
+ */
 export function cluesIn(lines: readonly string[]): Clue[] {
   const clues: Clue[] = []
   lines.forEach((text, index) => {

@@ -12,7 +12,9 @@ export type Departures = {
 /** Matches `A new membership (3.11) was formed. Members joined: 2 left: 1`. */
 const FORMED =
   /^\s*\[TOTEM \] A new membership \([^)]*\) was formed\. Members(?: joined:((?: \d+)+))?(?: left:((?: \d+)+))?/
-/** Matches the nodes that disappeared without a leave message, because they died or were cut off. */
+/**
+ * Matches the corosync message about nodes that disappeared without a leave message, because they died or were cut off.
+ */
 const FAILED = /^\s*\[TOTEM \] Failed to receive the leave message\. failed:((?: \d+)+)/
 
 /**

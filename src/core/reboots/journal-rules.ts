@@ -4,9 +4,15 @@ import { type BootEnd, proof } from './one-record.ts'
 import { KERNEL } from './patterns.ts'
 import type { Confidence, ProofLine, RebootDiagnosis, RebootEvidence } from './types.ts'
 
-/** Older lines did not cause the reboot, because the device fires ten seconds after a client expires. */
+/**
+ * Log lines older than this cannot explain a reset, because the watchdog device fires ten seconds after a watchdog-mux
+ * client expires.
+ */
 const FENCE_WITHIN_MS = 90_000
-/** The warning comes ten seconds before the expiry. If the log continues for longer than this, the client recovered. */
+/**
+ * watchdog-mux warns ten seconds before a client expires. If the log continues for longer than this, the client
+ * recovered.
+ */
 const WARNED_WITHIN_MS = 15_000
 /** An active watchdog resets the node at most about 86 s after it loses quorum, and the last 30 s may not be synced. */
 const QUORUM_TO_RESET_MS = 120_000
@@ -29,8 +35,8 @@ function circumstantialConfidence({ endMissing }: BootEnd): Confidence {
 }
 
 /**
- * Detects a clean stop from the last lines. `watchdog did not stop` appears then too, because systemd takes the device
- * over.
+ * Detects a clean stop from the last log lines. The kernel logs `watchdog did not stop` in that case too, because
+ * systemd takes over the watchdog device.
  */
 function detectCleanStop(end: BootEnd, { current, also }: RebootEvidence): RebootDiagnosis | undefined {
   const stopped = atTheVeryEnd(end, lastClue(end.clues, 'journal-stopped'))
@@ -55,7 +61,10 @@ function detectCleanStop(end: BootEnd, { current, also }: RebootEvidence): Reboo
   return { cause: 'update', confidence, lines: [...lines, shown] }
 }
 
-/** Accepts a clue only among the last lines, because a restart of journald logs the same message and then continues. */
+/**
+ * Returns the log line only if it is among the last ones, because journald logs the same message when it is merely
+ * restarted.
+ */
 function atTheVeryEnd({ lines }: BootEnd, clue: Clue | undefined): Clue | undefined {
   return clue !== undefined && lines.length - clue.index <= MAX_LAST_LINES ? clue : undefined
 }
@@ -63,7 +72,7 @@ function atTheVeryEnd({ lines }: BootEnd, clue: Clue | undefined): Clue | undefi
 const versionOf = (clue: Clue | undefined) => clue?.line.message.split(' ')[2]
 
 function detectPanicOrSysrq(end: BootEnd): RebootDiagnosis | undefined {
-  // The kernel logs nothing after these messages. If the log continues, they came from another source.
+  // The kernel logs nothing after a panic or a SysRq reset, so ignore such messages if the log continues after them.
   const words = end.clues.filter((clue) => (end.beforeEndMs(clue) ?? 0) < FENCE_WITHIN_MS)
   const panic = lastClue(words, 'panic')
   if (panic !== undefined) return { cause: 'panic', confidence: 'certain', lines: proof(end, panic) }
@@ -93,7 +102,7 @@ function fence(end: BootEnd): RebootDiagnosis | undefined {
   return { cause, confidence: circumstantialConfidence(end), lines: proof(end, quorum, warned) }
 }
 
-/** Detects that watchdog-mux exited with the device open, or that the device fired. */
+/** Detects that watchdog-mux exited without closing the watchdog device, or that the device reset the node. */
 function muxEnded(end: BootEnd, recent: readonly Clue[]): RebootDiagnosis | undefined {
   const exit = lastClue(recent, 'mux-exit-active')
   if (exit !== undefined) {

@@ -3,26 +3,32 @@ import type { ClueKind } from './patterns.ts'
 
 /** The signs of an imminent reset or shutdown in the journal of a running node. */
 export type LiveSigns = {
-  /** This is set if the node's watchdog will reset it unless HA resumes feeding it. */
+  /** The warning that the node's watchdog will reset it unless HA resumes feeding the watchdog. */
   readonly fence?: FenceSign
-  /** True if HA was healthy again after the last sign of a reset. */
+  /** True if HA recovered after the last warning of an imminent reset. */
   readonly fenceOver?: true
   /** True if watchdog-mux was restarted, which cancels any countdown of the previous process. */
   readonly muxRestarted?: true
-  /** This is set if the node is being stopped cleanly. */
+  /** The kind of stop and the line that shows it, if the node is being stopped cleanly. */
   readonly stop?: { readonly kind: 'rebooting' | 'shut-down'; readonly line: string }
 }
 
 export type FenceSign = {
   readonly sentence: string
   readonly line: string
-  /** True if the sign applies only while the LRM holds a watchdog. An idle LRM has none that could expire. */
+  /**
+   * True if the warning applies only while the LRM has its watchdog open. An idle LRM has no watchdog that could
+   * expire.
+   */
   readonly ofActiveLrm?: true
   /** True if HA can no longer prevent the reset. */
   readonly isCertain?: true
 }
 
-/** After these messages the device is never fed again (pve-ha-manager, src/watchdog-mux.c, `update_watchdog`). */
+/**
+ * After these messages, watchdog-mux never feeds the watchdog device again (pve-ha-manager, src/watchdog-mux.c,
+ * `update_watchdog`).
+ */
 const CERTAIN: readonly ClueKind[] = ['mux-expired', 'mux-client-died', 'mux-exit-active']
 const MUX_RESTART: readonly ClueKind[] = ['mux-started', 'mux-exit-clean']
 
@@ -43,7 +49,7 @@ export function liveSigns(node: string, lines: readonly string[]): LiveSigns {
   }
 }
 
-/** Returns the clue unless a later `end` cancels it. */
+/** Returns `clue`, or undefined if the log line `end` comes after it and so cancels it. */
 function unlessCancelledBy(clue: Clue | undefined, end: Clue | undefined): Clue | undefined {
   return clue !== undefined && end !== undefined && end.index > clue.index ? undefined : clue
 }
@@ -62,7 +68,10 @@ function signOf(node: string, danger: Clue): FenceSign {
   }
 }
 
-/** A client expires after 60 s, with a warning at 50 s. The device fires 10 s after the last write to it. */
+/**
+ * Describes the imminent reset. A watchdog-mux client expires after 60 s, with a warning at 50 s, and the device fires
+ * 10 s after it was last fed.
+ */
 function fenceSentence(node: string, { kind }: Clue): string {
   switch (kind) {
     case 'lock-lost':

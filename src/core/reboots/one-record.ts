@@ -8,7 +8,10 @@ export type BootEnd = {
   readonly endMissing: boolean
   readonly clues: readonly Clue[]
   readonly sourceOf: (index: number) => LineSource
-  /** Returns the milliseconds between a clue and the last line, or undefined if the clock went backwards in between. */
+  /**
+   * Returns the milliseconds between a matched log line and the last line, or undefined if the clock went backwards in
+   * between.
+   */
   readonly beforeEndMs: (clue: Clue) => number | undefined
 }
 
@@ -32,7 +35,7 @@ function isEmpty(record: BootRecord | undefined): boolean {
   return record === undefined || record.lines.length === 0
 }
 
-/** Returns the lines of the copy that follow the last line on disk. */
+/** Returns the lines of the watchdog's journal copy that come after the last line that the node wrote to disk. */
 function linesAfterDisk(disk: readonly string[], copy: readonly string[]): readonly string[] {
   const end = disk.at(-1) ?? ''
   const at = copy.lastIndexOf(end)
@@ -61,7 +64,7 @@ function bootEnd(lines: readonly string[], endMissing: boolean, diskLines: numbe
   }
 }
 
-/** Returns the lines of these clues, each with its source. */
+/** Returns the text and source of each matched log line, to be quoted as evidence. */
 export function proof({ sourceOf }: BootEnd, ...clues: readonly (Clue | undefined)[]): ProofLine[] {
   return clues.flatMap((clue) => (clue === undefined ? [] : [{ source: sourceOf(clue.index), text: clue.line.text }]))
 }

@@ -55,7 +55,7 @@ export const PATTERNS: readonly Pattern[] = [
   { kind: 'quorum-lost', by: /^pmxcfs$/, says: /^\[status\] notice: node lost quorum$/ },
   { kind: 'quorum-back', by: /^corosync$/, says: /^\s*\[QUORUM\] This node is within the primary component/ },
   { kind: 'quorum-back', by: /^pmxcfs$/, says: /^\[status\] notice: node has quorum$/ },
-  // Only the LRM counts. A CRM that loses `ha_manager_lock` closes its watchdog at once, so the node is not reset
+  // Only a lock that the LRM loses leads to a reset. A CRM that loses `ha_manager_lock` closes its watchdog at once
   // (pve-ha-manager 3.6.1 to 5.2.0, PVE/HA/CRM.pm, `lost_manager_lock`).
   { kind: 'lock-lost', by: /^pve-ha-lrm$/, says: /^(?:lost lock 'ha_agent_|status change \w+ => lost_agent_lock$)/ },
   {

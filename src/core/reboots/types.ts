@@ -63,7 +63,7 @@ export type BootRecord = {
 export type Corroboration = {
   /** The power operation, if the watchdog cut the node's power between its last reply and its return. */
   readonly ownCycle?: { readonly operation: string; readonly reason: string }
-  /** This is set if a person turned the node's outlet off or the strip lost power. */
+  /** The event message, if a person turned the node's outlet off or the power strip lost power. */
   readonly outletOff?: string
   /** The relevant UPS event, such as `ups1 shut its load off`. */
   readonly upsLost?: string
@@ -79,7 +79,10 @@ export type Corroboration = {
   readonly kernels?: { readonly before: string; readonly after: string }
   /** The lines that the HA manager on the surviving nodes logged about this node. */
   readonly peerLines?: readonly string[]
-  /** The netconsole lines from a minute before the node stopped responding onward. Undefined if it sends none. */
+  /**
+   * The netconsole lines, starting a minute before the node stopped responding. Undefined if the node does not use
+   * netconsole.
+   */
   readonly netconsole?: readonly string[]
 }
 

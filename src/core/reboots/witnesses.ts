@@ -26,7 +26,7 @@ export function fromNetconsole({ also }: RebootEvidence): RebootDiagnosis | unde
   return undefined
 }
 
-/** Finds the cause in the records of outlets, UPSes, controllers and other hosts, for when the node logged none. */
+/** Infers the cause of a reboot from the records of outlets, UPSes, management controllers and other hosts. */
 export function corroborated({ also, previous, copy }: RebootEvidence): RebootDiagnosis | undefined {
   if (previous === undefined && copy === undefined && also.netconsole === undefined) return undefined
   const finding = (cause: RebootCause, confidence: Confidence, text: string): RebootDiagnosis => {
@@ -41,8 +41,8 @@ export function corroborated({ also, previous, copy }: RebootEvidence): RebootDi
 }
 
 /**
- * Evidence about the previous boot appears early in the next one. Later lines are about that boot or a mounted
- * snapshot.
+ * Only lines from this early in a boot count as evidence about the previous boot. Later ones refer to the current boot
+ * or to a mounted snapshot.
  */
 const FOUND_WITHIN_MS = 120_000
 

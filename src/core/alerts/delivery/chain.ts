@@ -24,8 +24,9 @@ export function chainTargetsOf(
 }
 
 /**
- * Returns the last of the steps that are notified immediately, which is normally the first step. Emergencies go to all
- * steps, as do critical alerts with `criticalAllAtOnce`. A resolution goes to all steps that the firing alert reached.
+ * Returns the last escalation step that is notified immediately, which is normally the first step. Emergencies go to
+ * all steps, as do critical alerts if `criticalAllAtOnce` is set. A resolution goes to all steps that the firing alert
+ * reached.
  */
 export function lastImmediateStep(receiver: ReceiverPolicy, severity: AlertSeverity, reachedStep: number): number {
   const last = receiver.chain.length - 1
@@ -34,7 +35,7 @@ export function lastImmediateStep(receiver: ReceiverPolicy, severity: AlertSever
   return Math.min(last, Math.max(0, reachedStep))
 }
 
-/** Returns the next step that has a configured channel, or undefined if there is none. */
+/** Returns the next escalation step that has a configured channel, or undefined if there is none. */
 export function stepAfter(
   receiver: ReceiverPolicy | undefined,
   step: number,
@@ -51,13 +52,18 @@ export type ChainView = {
   readonly notification: Notification
   /** All deliveries that were created for the notification. */
   readonly deliveries: readonly Delivery[]
-  /** The step after the current one, if any. */
+  /** The next escalation step, if there is one. */
   readonly nextStep: number | undefined
-  /** Reports whether a channel only forwards to Alertmanager, in which case a delivery does not confirm anything. */
+  /**
+   * Reports whether a channel only forwards to Alertmanager, in which case a delivery does not mean that a person was
+   * notified.
+   */
   readonly loops: (channel: string) => boolean
   /** True if a channel of the chain already received these events through another receiver's notification. */
   readonly elsewhere: boolean
-  /** True if the chain requires an acknowledgement and an alert is still firing without one. */
+  /**
+   * True if escalation continues until a person acknowledges the alerts, and a firing alert is still unacknowledged.
+   */
   readonly waitsForPerson: boolean
   /** True if every alert in the notification has been acknowledged. */
   readonly acknowledged: boolean
@@ -66,7 +72,7 @@ export type ChainView = {
 
 export type ChainMove = 'wait' | 'confirmed' | 'next-step' | 'exhausted'
 
-/** Decides what happens next to an open notification. */
+/** Decides whether an open notification should wait, escalate to the next step, or be closed. */
 export function nextChainMove(view: ChainView): ChainMove {
   const { notification, deliveries, nextStep, loops, nowMs } = view
   const arrived = view.elsewhere || deliveries.some((delivery) => hasArrived(delivery) && !loops(delivery.channel))
@@ -78,7 +84,10 @@ export function nextChainMove(view: ChainView): ChainMove {
   return lost && current.some(({ state }) => state === 'dead') ? 'next-step' : 'wait'
 }
 
-/** A `dropped` delivery counts as arrived, because the other relay delivered it or it is no longer needed. */
+/**
+ * Reports whether a message was delivered. A dropped message counts too, because the other relay delivered it or it is
+ * no longer needed.
+ */
 export function hasArrived({ state }: Delivery): boolean {
   return state === 'delivered' || state === 'merged' || state === 'dropped'
 }

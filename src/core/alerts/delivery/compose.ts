@@ -10,7 +10,9 @@ export type NotifiedIncident = {
   /** The most recent timeline entries, oldest first. */
   readonly story: readonly TimelineEntry[]
   readonly folded: number
-  /** This is set only for channels that track alert state, such as Alertmanager. */
+  /**
+   * How to present the alert to channels that track alert state, such as Alertmanager. Undefined for other channels.
+   */
   readonly state?: MessageAlert['state']
 }
 

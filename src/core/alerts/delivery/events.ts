@@ -89,7 +89,10 @@ export function onlyUpdates(events: readonly AlertEvent[]): boolean {
   return events.every(({ kind }) => kind === 'update')
 }
 
-/** Finds the message to edit, which must show exactly the incidents of these events. */
+/**
+ * Finds a previously sent message that can be edited. It must contain exactly the incidents that these events are
+ * about.
+ */
 export function findMessageToEdit(
   events: readonly AlertEvent[],
   shownBy: (incident: number) => { readonly ref: string; readonly incidents: readonly number[] } | undefined,

@@ -18,7 +18,7 @@ export type AttemptOutcome = {
   readonly failures: number
   /** How long to wait before the channel is used again. */
   readonly pauseMs: number
-  /** True if the service requested the pause. */
+  /** True if the notification service requested the pause, as with a Retry-After header. */
   readonly asked: boolean
 }
 
@@ -27,7 +27,7 @@ export type AttemptContext = {
   /** The number of consecutive failures on the channel before this attempt. */
   readonly failures: number
   readonly random: number
-  /** The message that was sent. It is stored if only some of its parts were delivered. */
+  /** The text of the message. It is stored for the retry if only some parts of the message were delivered. */
   readonly sent: string
 }
 
@@ -68,7 +68,8 @@ export function applyAttempt(delivery: Delivery, tried: AttemptResult, context: 
 }
 
 /**
- * Reports whether a delivery reached some recipients and is being retried for the rest. It blocks no other delivery.
+ * Reports whether a delivery reached some recipients and is being retried for the rest. Such a retry does not block
+ * other deliveries.
  */
 export function isPartialRetry({ state, deliveredMs }: Pick<Delivery, 'state' | 'deliveredMs'>): boolean {
   return deliveredMs !== undefined && (state === 'queued' || state === 'sending')
@@ -126,5 +127,5 @@ export function retryBackoffMs(failures: number, random: number, retryAfterMs?: 
   return Math.round(baseMs * (1 - JITTER + random * 2 * JITTER))
 }
 
-/** The longest time by which a delivery is ever postponed. */
+/** The maximum time by which a delivery can be postponed. */
 export const MAX_WAIT_MS = MAX_RETRY_AFTER_MS + MIN_RETRY_AFTER_MS

@@ -1,6 +1,9 @@
 import type { Rate } from '../policy.ts'
 
-/** A token bucket that holds the number of messages a channel may send at the monotonic time `atMs`. */
+/**
+ * A token bucket for rate limiting. `tokens` is the number of messages that a channel may send as of the monotonic time
+ * `atMs`.
+ */
 export type Bucket = { readonly tokens: number; readonly atMs: number }
 
 export function fullBucket({ burst }: Rate, nowMs: number): Bucket {

@@ -35,7 +35,10 @@ export function isRepeated({ source }: Pick<Incident, 'source'>): boolean {
   return source !== 'alertmanager'
 }
 
-/** Returns how to present an incident that is sent with these events, or undefined if its own times apply. */
+/**
+ * Returns how long Alertmanager should treat an incident as firing, or undefined if the incident's start and end times
+ * apply.
+ */
 export function alertmanagerStateOf(
   incident: Pick<Incident, 'id' | 'status' | 'source'>,
   events: readonly AlertEvent[],
@@ -47,7 +50,7 @@ export function alertmanagerStateOf(
   return isMoment ? { isMoment, forMs: ONE_TIME_ALERT_MS } : undefined
 }
 
-/** Returns the state for an alert that is sent from memory while the store is unavailable, and so cannot be resent. */
+/** Returns the Alertmanager state for an alert that cannot be resent later, because the state store is unavailable. */
 export function stateWithoutResend(status: Incident['status']): MessageAlert['state'] {
   return status === 'firing' ? { isMoment: false, forMs: UNREPEATED_MS } : undefined
 }
@@ -71,8 +74,8 @@ export function withRoutingLabels(incident: Incident): Incident {
 }
 
 /**
- * Removes the `severity` label, which the watchdog may have added, from a returned alert. Returns undefined if it has
- * none.
+ * Removes the `severity` label, which the watchdog may have added, from an alert that came back from Alertmanager.
+ * Returns undefined if the alert has no such label.
  */
 export function withoutSeverity(update: AlertUpdate): AlertUpdate | undefined {
   const { severity, ...labels } = update.labels

@@ -49,7 +49,7 @@ export function untilMissingMs(expectation: ExpectedSender, watched: SenderRecor
   return Math.max(heartbeatTimeoutMs(expectation, watched) - quietMs, grace - elapsedMs(graceFrom, now))
 }
 
-/** Marks a sender as missing if its timeout has passed. Returns the same object if nothing changes. */
+/** Marks a sender as missing if its heartbeat timeout has expired. Returns the same object if nothing changes. */
 export function checkForMissing(
   expectation: ExpectedSender,
   watched: SenderRecord,
@@ -104,7 +104,7 @@ export function afterWatchdogResume(watched: SenderRecord, now: At): SenderRecor
   return { ...rest, since: here(watched.since), last: last && here(last) }
 }
 
-/** Resolves all alerts about a sender that is no longer expected. */
+/** Resolves all alerts about a heartbeat sender that was removed from the configuration. */
 export function resolveSenderAlerts(watched: SenderRecord, nowMs: number): SenderRecord {
   let next = watched
   if (next.missing !== undefined) next = withoutAlert(next, 'missing', nowMs)

@@ -1,15 +1,24 @@
-/** Heartbeats this close together count as one. They come from simultaneous replicas, retries or double clicks. */
+/** Heartbeats that arrive within this time count as one, because they come from replicas, retries or double clicks. */
 export const BURST_MS = 5_000
 /** The number of recent intervals that are kept. */
 export const KEPT_INTERVALS = 20
 
-/** Each Alertmanager replica waits 15 s for the previous one, so three replicas spread over 30 s. */
+/**
+ * Each Alertmanager replica waits 15 s longer than the previous one, so the heartbeats of three replicas arrive over 30
+ * s.
+ */
 const REPLICAS_MS = 45_000
-/** An interval counts as a replica only if it is also shorter than this fraction of the typical interval. */
+/**
+ * A heartbeat is attributed to a replica only if it follows the previous one within this fraction of the typical
+ * interval.
+ */
 const REPLICA_FRACTION = 0.4
 /** No interval is learned until the heartbeats span this much time, because a user may just be testing the URL. */
 const MIN_SPAN_MS = 90_000
-/** Three heartbeats are enough if their two intervals agree within this factor. Four are always enough. */
+/**
+ * The period is learned after three heartbeats if their two intervals differ by at most this factor, and otherwise
+ * after four.
+ */
 const AGREE_FACTOR = 2
 
 /**

@@ -37,12 +37,14 @@ export type HealthFacts = {
  */
 export type HealthResult = { readonly well: boolean; readonly early: boolean; readonly reasons: readonly string[] }
 
-/** The maximum age of the last round, in intervals. This allows for one slow round and one lost round. */
+/**
+ * The maximum age of the last probe round, in probe intervals. This allows for one slow round and one skipped round.
+ */
 const ROUNDS_LATE = 3
 const CRITICAL_STUCK_MS = 600_000
 const INBOX_STUCK_MS = 120_000
 const DEVICE_UNREACHABLE_MS = 600_000
-/** A drill may be late by up to one period. */
+/** The last delivery drill may be this many drill intervals old, so one late drill is tolerated. */
 const DRILL_PERIODS = 2
 
 /** Decides whether the watchdog may report itself as healthy. `counts` lists the checks to run. */
@@ -74,7 +76,7 @@ const CHECKS: Readonly<Record<HealthPart, (facts: HealthFacts, nowMs: number) =>
       const since = lastMs === undefined ? 'since the start' : `for ${durationText(ageMs)}`
       return [`No round of probes has finished ${since}; one is due every ${durationText(rounds.intervalMs)}.`]
     }
-    // A single lost round is harmless, but two in a row mean that a probe is stuck.
+    // One skipped probe round is harmless, but two in a row mean that a probe is stuck.
     return rounds.lost > 1 ? [`${rounds.lost} rounds of probes in a row were lost: a probe is stuck.`] : []
   },
   store: ({ storeWritable }) =>

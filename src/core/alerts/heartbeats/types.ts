@@ -8,7 +8,10 @@ export type ExpectedSender = {
   readonly everyMs?: number
   /** How late a heartbeat may be. The default is twice the interval, and at least 90 s. */
   readonly graceMs?: number
-  /** An alert that matches all of these counts as a heartbeat. This is meant for Alertmanager's `Watchdog` alert. */
+  /**
+   * An incoming alert that satisfies all these matchers counts as a heartbeat. This is meant for Alertmanager's
+   * `Watchdog` alert.
+   */
   readonly alertMatchers?: readonly string[]
   /** The severity of the alert when the sender is missing or unhealthy. The default is `critical`. */
   readonly severity?: AlertSeverity
@@ -24,11 +27,12 @@ export type ReceivedHeartbeat = {
 /** The stored state of one sender. */
 export type SenderRecord = {
   readonly name: string
-  /** The time since which the sender has been expected. */
+  /** The time at which the watchdog started expecting heartbeats from the sender. */
   readonly since: At
   readonly last?: At
   /**
-   * The first heartbeat of the latest burst, which starts the next interval. It is cleared when the watchdog resumes.
+   * The time of the first heartbeat in the latest burst, from which the next interval is measured. It is cleared when
+   * the watchdog resumes.
    */
   readonly burst?: At
   readonly intervalsMs: readonly number[]

@@ -18,7 +18,7 @@ export type TimelineLine = { readonly kind: TimelineKind; readonly sentence: str
 
 /** A change to one incident: the row to write, the new timeline entries, and the events to send, in order. */
 export type IncidentStep = {
-  /** A new incident has no ID. */
+  /** The incident to store. It has no ID yet if it is new. */
   readonly incident: Incident | NewIncident
   readonly lines: readonly TimelineLine[]
   readonly events: readonly AlertEventKind[]
@@ -80,7 +80,7 @@ export function markNotified(incident: Incident, everyMs: number, nowMs: number)
 
 type EventKeyFields = Pick<Incident, 'id' | 'fingerprint' | 'source' | 'severity' | 'startsMs'>
 
-/** The sources whose alerts the other relay also receives. */
+/** The alert sources that arrive by webhook. A second relay receives the same alerts. */
 const FROM_HOOKS: readonly AlertSource[] = ['alertmanager', 'proxmox', 'generic']
 
 export function isFromHook({ source }: Pick<Incident, 'source'>): boolean {

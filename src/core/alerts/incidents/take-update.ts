@@ -12,7 +12,10 @@ import {
 export type KnownIncidents = {
   readonly firing: Incident | undefined
   readonly last: Incident | undefined
-  /** Reports whether a notification was sent or queued for a notice that is older than the most recent one. */
+  /**
+   * Reports whether a notification was already sent or queued for this notice. It is called if a newer notice is
+   * stored.
+   */
   readonly wasNotified: () => boolean
   /** True if alerts are forwarded to an Alertmanager, which may send them back. */
   readonly mayReturn?: boolean
@@ -51,8 +54,8 @@ function isSameNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotified }
 }
 
 /**
- * The sources that report start times and whose resolutions can get lost, so that a later start means a new incident.
- * Local alerts arrive complete and in order, and other sources only repeat what they sent before.
+ * The sources for which a later start time means a new incident, because their resolutions can get lost. Local alerts
+ * arrive complete and in order, and other sources only repeat what they sent before.
  */
 const SOURCES_THAT_RESTART: readonly AlertSource[] = ['alertmanager']
 
@@ -176,8 +179,8 @@ function belongsToEarlierIncident({ source, startsMs }: AlertUpdate, endsMs: num
 }
 
 /**
- * Detects a duplicate resolution, or one without its own start time. Sources that regularly report success send the
- * latter over and over.
+ * Detects a duplicate resolution, or one that has no start time of its own. Sources that report success periodically
+ * keep sending such resolutions.
  */
 function isDuplicateResolution(update: AlertUpdate, endsMs: number, last: Incident | undefined): boolean {
   if (last?.status !== 'resolved') return false
@@ -202,8 +205,9 @@ export function applyEcho(update: AlertUpdate, own: Incident, story: readonly Ti
 }
 
 /**
- * Reports whether an update is the echo of a forwarded alert. If `mayReturn` is set, alerts from scripts and Proxmox
- * come back too. A resolution of such an echo only means that Alertmanager received no resend for a while.
+ * Reports whether an update is an alert that the watchdog forwarded and has now received back. If `mayReturn` is set,
+ * alerts from scripts and Proxmox come back too. If such an alert comes back as resolved, it has merely expired in
+ * Alertmanager.
  */
 function isEcho(update: AlertUpdate, known: Incident | undefined, mayReturn = false): known is Incident {
   if (known === undefined || update.source === known.source) return false

@@ -29,13 +29,13 @@ export function announce(draft: Draft, before: State, input: Input): void {
   for (const event of draft.events) applyEvent(context, event)
   if (isFreshStart) discoverAll(context)
   else discover(context)
-  // Collect the notes first, so that alerts that resolve in this decision still get theirs.
+  // Collect the timeline notes first, so that they are also added to alerts that resolve in this decision.
   const records = alertsIn(draft.state.alerts)
   const notes = notesOf(context, records)
   const steps = stepAll(context, records)
   const notices = noticesOf(context)
   const { incoming } = draft
-  // An alert must fire before it gets notes, and must get its notes before it resolves.
+  // The order matters, because timeline notes are added only to alerts that have fired and not yet resolved.
   if (steps !== undefined) append(incoming, steps.fired)
   if (notices !== undefined) append(incoming, notices)
   if (notes !== undefined) append(incoming, notes)
@@ -51,7 +51,7 @@ const PAIR_ALERTS = [
 
 /** Clears alerts whose cause was known only to the previous process. They are raised again if they still apply. */
 function clearPreviousProcessAlerts(context: AlertContext): void {
-  // A takeover uses the same input as a start, but the process has not changed.
+  // An instance that becomes the leader also receives `started`, although its process has not restarted.
   const isTakeover = context.state.roundNow.now?.pair !== undefined
   for (const { name, subject } of alertsIn(context.state.alerts)) {
     const isOrphan = name === 'ProxmoxOutletNotOn' && subject.startsWith(ORPHAN)

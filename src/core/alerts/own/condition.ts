@@ -29,7 +29,8 @@ export type Condition = {
 }
 
 /**
- * The `isTouched` function for alerts that are raised and cleared explicitly, and so depend only on their own record.
+ * Always returns false. Alerts that are raised and cleared explicitly use it, because other state changes do not affect
+ * them.
  */
 export const neverTouched = (): boolean => false
 
@@ -47,14 +48,14 @@ export function raisedDescriptionOf(record: AlertRecord): string {
   return record.raised?.sentence ?? ''
 }
 
-/** The alert that reports each verdict. */
+/** Maps each unhealthy host state to the alert that reports it. */
 const ALERT_OF_VERDICT = { down: 'ProxmoxHostDown', wedged: 'ProxmoxHostWedged', unknown: 'ProxmoxHostUnknown' }
 
 /** The context in which alerts are evaluated: the state before and after a decision. */
 export class AlertContext {
   readonly draft: Draft
   readonly before: State
-  /** True after a start or reload, when earlier evaluations came from another process or another policy. */
+  /** True after a start or a configuration reload, when all alerts must be evaluated again. */
   readonly isFreshStart: boolean
 
   constructor(draft: Draft, before: State, isFreshStart: boolean) {

@@ -31,7 +31,7 @@ for (const [name, condition] of Object.entries(ALL_CONDITIONS) as [ConditionName
   conditionsByName.set(name, { name, alert: OWN_ALERTS[name], condition })
 }
 
-/** Looks up an alert by name. Returns undefined for names that only another version knows. */
+/** Looks up an alert condition by name. Returns undefined for unknown names, which another version may have stored. */
 export function conditionOf(name: string): RegisteredCondition | undefined {
   return conditionsByName.get(name)
 }

@@ -27,7 +27,7 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
     isTouched: devicesChanged,
     judge: forDevice((now) => {
       if (now.reachable !== false) return now.reachable === true ? 'over' : 'unsure'
-      // The device responds but rejects the request, which has its own alert.
+      // The device is reachable but rejects the request. A separate alert reports that.
       if (now.lastError?.code === REFUSED || now.lastError?.code === UNSUPPORTED) return 'over'
       return now.troubleTold ? 'holds' : 'unsure'
     }),
@@ -135,7 +135,8 @@ function outletFaultCondition(codes: readonly OutletFault['code'][], summary: st
       const ref = splitOutletKey(key)
       if (hostsOn(context.state, ref).length === 0) return 'ended'
       if (faultsOf(context, key).length > 0) return 'holds'
-      // After a restart, the first reading of an unreadable outlet is not a fault yet.
+      // A fault is not recorded on the first failed reading after a restart, so an unknown state must not resolve the
+      // alert.
       const state = context.state.devicesNow[ref.device]?.readings[ref.outlet]?.state ?? 'unknown'
       return state === 'unknown' ? 'unsure' : 'over'
     },

@@ -60,7 +60,7 @@ const OUTAGE_CONDITIONS = conditionsNamed(['PowerNodeNotOff', 'PowerHostNotBack'
 export function discover(context: AlertContext): void {
   const { changes } = context.draft
   discoverOperations(context)
-  // Opening an alert appends to the changes, so fix the count before the loop.
+  // Opening an alert appends to `changes`, so read the length before the loop.
   const count = changes.length
   for (let at = 0; at < count; at += 1) {
     const change = changes[at]
@@ -151,7 +151,7 @@ function discoverDead(context: AlertContext, host: string): void {
   openTrueConditions(context, DEAD_HOST_CONDITIONS, host)
 }
 
-/** Reports whether the host's verdict is unchanged and already has an active alert. */
+/** Reports whether the host's health is unchanged and an alert for it is already pending or firing. */
 function isKnownDead(context: AlertContext, host: string, now: HostNow): boolean {
   const was = context.before.hostsNow[host]
   if (context.isFreshStart || was === undefined || was.verdict !== now.verdict || was.heldTold !== now.heldTold)

@@ -29,10 +29,13 @@ type ChangeDetector = Condition['isTouched']
 const controlChanged: ChangeDetector = (before, after) =>
   before.claims !== after.claims || before.outlets !== after.outlets || before.powerOutages !== after.powerOutages
 const recordChanged: ChangeDetector = (before, after, host) => before.hosts[host] !== after.hosts[host]
-/** Detects changes to a host's health, or to the requests and outages that take control of it. */
+/** Detects changes to a host's health, or to the power requests and power failures that may affect it. */
 const healthChanged: ChangeDetector = (before, after, host) =>
   before.hostsNow[host] !== after.hostsNow[host] || controlChanged(before, after, host)
-/** Detects the same changes, but ignores probe rounds that leave the host with the given verdict. */
+/**
+ * Detects changes to a host's health or power requests, but ignores probe rounds after which the host still has the
+ * given verdict.
+ */
 const healthChangedFrom =
   (verdict: HostNow['verdict']): ChangeDetector =>
   (before, after, host) =>
@@ -127,7 +130,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     judge: forUnhealthyHost((_context, _host, now) => {
       if (now === undefined || now.verdict === 'unknown') return 'unsure'
       if (now.refusedSince === undefined) return 'over'
-      // After a restart the hold timer starts over. Keep the alert unchanged until the timer expires again.
+      // A restart resets the timer for blocked recoveries, so keep the alert unchanged until the timer expires again.
       return now.heldTold === true ? 'holds' : 'unsure'
     }),
     summary: (_context, host) => `${host} is dead, and its recovery is blocked`,
@@ -217,7 +220,10 @@ function forHostInService(
   }
 }
 
-/** Wraps a check in the same way, and also treats the condition as over if the host is up. */
+/**
+ * Wraps a check so that the condition is false if the host is up, and the alert ends if the host is taken out of
+ * service.
+ */
 function forUnhealthyHost(
   judge: (
     context: AlertContext,

@@ -3,7 +3,7 @@ import { feedsOf } from '../../state/initial.ts'
 import { sinceStartMs } from '../../state/since.ts'
 import type { Condition } from './condition.ts'
 
-/** If no cluster is announced within this time after a start, the watchdog assumes that none is configured. */
+/** If no Proxmox cluster is registered within this time after startup, the watchdog assumes that none is configured. */
 const ANNOUNCED_WITHIN_MS = 60_000
 
 export const hostUnmatched: Condition = {

@@ -96,8 +96,8 @@ function isSteady(
 }
 
 /**
- * Shifts the start of a pending alert to exclude a gap in its condition. Intermittent failures thus add up, so that
- * they neither fire immediately nor go unreported.
+ * Moves the start time of a pending alert forward by the time for which its condition was false. Intermittent failures
+ * thus add up, so that they neither fire immediately nor go unreported.
  */
 function withoutGap(context: AlertContext, record: AlertRecord): AlertRecord {
   const { overSince, ...rest } = record
@@ -105,7 +105,10 @@ function withoutGap(context: AlertContext, record: AlertRecord): AlertRecord {
   return { ...rest, since: later(context.now, context.sinceMs(overSince) - context.sinceMs(record.since)) }
 }
 
-/** Drops a pending alert. Observed conditions can flicker, such as during a boot, so they are allowed a short gap. */
+/**
+ * Drops a pending alert whose condition is false. Externally reported conditions get a short grace period, because they
+ * can flicker during a boot.
+ */
 function waitOrDrop(
   context: AlertContext,
   { alert }: RegisteredCondition,

@@ -76,8 +76,8 @@ export function noticesOf(context: AlertContext): AlertUpdate[] | undefined {
 }
 
 /**
- * Reports whether an event needs a notice. The end of a power cycle is reported by the cycle's own alert, unless the
- * operation was restored from a breadcrumb and so never had one.
+ * Reports whether an event needs a notice. The power cycle alert already reports the end of a cycle, except for a cycle
+ * that was resumed after the state was lost, which has no alert.
  */
 function needsNotice(context: AlertContext, { code, intent: id }: Event): boolean {
   if (code === 'watchdog-late' || code === 'watchdog-suspended') return passesRateLimit(context, code)
@@ -86,7 +86,7 @@ function needsNotice(context: AlertContext, { code, intent: id }: Event): boolea
   return operation?.kind !== 'cycle' || operation.claim.id.startsWith('breadcrumb:')
 }
 
-/** Rate-limits a recurring notice. The time of the last report is stored as a quiet alert record. */
+/** Rate-limits a recurring notice. The time of the last notice is stored in a resolved alert record. */
 function passesRateLimit(context: AlertContext, code: EventCode): boolean {
   const key = `WatchdogLate/${code}`
   const last = context.state.alerts[key]?.resolvedAt?.at(-1)
@@ -97,7 +97,7 @@ function passesRateLimit(context: AlertContext, code: EventCode): boolean {
   return true
 }
 
-/** Raises the severity for an update that left work undone, because it needs an operator's attention. */
+/** Raises the severity if a rolling update left work undone, because an operator must then finish it. */
 function severityOf({ code, severity }: Event): Labels {
   return code === 'update-ended' && severity === 'warning' ? { severity } : {}
 }
@@ -130,7 +130,7 @@ function addManualSwitchNotices(context: AlertContext, notices: AlertUpdate[]): 
     if (context.state.outlets[key]?.personOffSince === undefined) continue
     const host = hostsOn(context.state, splitOutletKey(key))[0]?.name
     if (host === undefined && outletOf(context.state, splitOutletKey(key)) === undefined) continue
-    // The OutletTripped alert reports this case.
+    // Tripped outlets are reported by the OutletTripped alert instead.
     if (context.state.outlets[key]?.tripped !== undefined) continue
     const of = host === undefined ? '' : ` of ${host}`
     const why = `Outlet ${key}${of} was turned off by someone else: the watchdog leaves it off.`

@@ -8,11 +8,11 @@ import type { AlertContext } from './condition.ts'
 import { type Condition, isRaised, nameOf, raisedDescriptionOf } from './condition.ts'
 
 /**
- * The subject prefix for an outlet that must be turned on but has no operation, because its device was removed from the
+ * The prefix of the alert subject for an outlet that was left off and whose device has been removed from the
  * configuration.
  */
 export const ORPHAN = 'orphan:'
-/** How long an overdue ON is retried before the emergency alert fires. Most succeed within seconds. */
+/** How long an overdue power-on is retried before the emergency alert fires. Most retries succeed within seconds. */
 const OVERDUE_SLACK_MS = 60_000
 /** The events that describe how a power operation ended. */
 const ENDINGS: readonly EventCode[] = [
@@ -33,7 +33,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
       const operation = context.operationFor(target)
       return operation !== undefined && isCycle(operation) && hasCommittedOff(operation) ? 'holds' : 'over'
     },
-    // The summary is also shown after the alert resolves, so it must not depend on the tense.
+    // The summary has no verb, because it is shown both while the alert fires and after it resolves.
     summary: (_context, target) => `Power cycle of ${nameOf(target)}`,
     why(context, target) {
       const operation = context.operationFor(target)
@@ -82,12 +82,15 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
   },
 }
 
-/** Reports whether an operation is a real power cycle. One that was restored from a breadcrumb only turns power on. */
+/**
+ * Reports whether an operation is a real power cycle. An operation that was resumed after the state was lost only turns
+ * the power on.
+ */
 export function isCycle({ kind, claim: request }: PowerOperation): boolean {
   return kind === 'cycle' && !request.id.startsWith('breadcrumb:')
 }
 
-/** Reports whether the operation has committed an OFF for any outlet. */
+/** Reports whether the operation has committed to turning off at least one outlet. */
 export function hasCommittedOff({ legs }: PowerOperation): boolean {
   for (const { offCommittedAt } of legs) if (offCommittedAt !== undefined) return true
   return false
@@ -116,7 +119,7 @@ function describeRequester({ state }: AlertContext, operation: PowerOperation): 
   return `, at the request of ${state.claims[operation.claim.id]?.by ?? operation.purpose}`
 }
 
-/** Returns the message with which this decision reported the end of the target's power operation. */
+/** Returns the message of the event that ended the target's power operation, if it ended in this decision. */
 function endMessageOf({ draft }: AlertContext, target: string): string | undefined {
   return draft.events.findLast(({ host, code }) => host === target && ENDINGS.includes(code))?.sentence
 }

@@ -28,7 +28,7 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
       const round = roundOf(state)
       if (round.storms[cluster] !== undefined) return 'holds'
       if (!policyIndex(state.policy).clusters.has(cluster)) return 'ended'
-      // Storms are not detected during the startup grace period, so the absence of one proves nothing.
+      // Mass host failures are not detected during the startup grace period, so the alert must not resolve then.
       return elapsedMs(round.graceFrom, now) < state.policy.startupGraceMs ? 'unsure' : 'over'
     },
     summary: (_context, cluster) => `Too many hosts of ${cluster} are not responding`,

@@ -26,7 +26,9 @@ type PowerAlertName = Extract<
 const upsChanged: Condition['isTouched'] = (before, after) =>
   before.upsUnits !== after.upsUnits || before.upsNow !== after.upsNow
 const outagesChanged: Condition['isTouched'] = (before, after) => before.powerOutages !== after.powerOutages
-/** Evaluating the plan is expensive, so it is repeated only when a cluster changes and not on every UPS poll. */
+/**
+ * Evaluating the power failure plan is expensive, so it is done only when a cluster changes and not on every UPS poll.
+ */
 const sitesChanged: Condition['isTouched'] = (before, after) => before.powerSites !== after.powerSites
 
 export const upsConditions: Record<PowerAlertName, Condition> = {
@@ -55,7 +57,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   },
   UpsNotHeard: {
     isTouched: upsChanged,
-    // A UPS that reports `OFF` has its own alert.
+    // A separate alert covers a UPS that reports its output as off.
     judge: forUps(({ state, now }, unit, known) =>
       hasFreshStatus(state, unit, now) || reportsOutputOff(known) ? 'over' : 'holds',
     ),
@@ -97,7 +99,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     isTouched: sitesChanged,
     judge: forUps((context, unit) => {
       const { state, now } = context
-      // While the UPS is on battery, the plan already acts on the remaining runtime.
+      // While the UPS is on battery, the power failure plan itself takes the remaining runtime into account.
       if (supplyOf(state, unit, now) !== 'mains' || !hasFreshStatus(state, unit, now)) return 'unsure'
       return runtimeShortfallOf(state, unit.name) === undefined ? 'over' : 'holds'
     }),
@@ -144,7 +146,10 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   },
 }
 
-/** Returns the serious problems with the plan, except insufficient runtime, which has its own alert. */
+/**
+ * Returns the serious problems with the power failure plan, except insufficient battery runtime, which has its own
+ * alert.
+ */
 function seriousPlanRisks(state: State): readonly string[] {
   const { ups } = state.policy
   if (ups === undefined) return []

@@ -65,7 +65,7 @@ function unquoted(raw: string): string | undefined {
   const inner = /^"((?:[^"\\]|\\[\s\S])*)"$/.exec(raw)?.[1]
   return inner?.replace(/\\([\s\S])/g, (whole, escaped: string) => {
     if (escaped === 'n') return '\n'
-    // Other escapes belong to the regular expression.
+    // Other escape sequences are kept, because they are part of the regular expression.
     return escaped === '"' || escaped === '\\' ? escaped : whole
   })
 }

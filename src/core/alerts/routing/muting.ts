@@ -31,7 +31,7 @@ export function reviewMuting(
   const next = muted(incident, cause, nowMs)
   if (next === incident) return undefined
   if (cause !== undefined) return { incident: next, lines: [{ kind: 'muted', sentence: whyMuted(cause) }], events: [] }
-  // If the incident was already notified before it was muted, send a reminder that it is still firing.
+  // If a notification was sent before the incident was muted, send a reminder that it is still firing.
   const events: AlertEventKind[] = !incident.told ? ['firing'] : incident.acknowledged === undefined ? ['reminder'] : []
   return {
     incident: next,
@@ -47,8 +47,8 @@ export function whyMuted(cause: MuteCause): string {
 }
 
 /**
- * Returns the events that may be sent for an incident. A muted incident sends only updates and its resolution, and only
- * if it was notified before. Under a silence, the resolution just edits the existing messages.
+ * Returns the events that may be sent for an incident. For a muted incident these are only updates and the resolution,
+ * and only if a notification was sent earlier. If it is silenced, the resolution just edits the existing messages.
  */
 export function notifiable(
   incident: Incident | NewIncident,
@@ -120,9 +120,7 @@ export function targetKeys(routing: Routing, alert: MatchableAlert): readonly st
   })
 }
 
-/**
- * Returns a key for each label pair that the alert has a value for. A rule without pairs applies to all its matches.
- */
+/** Returns a lookup key for each compared label that the alert has. A rule that compares no labels has a single key. */
 function keysOf(inhibition: Inhibition, rule: number, side: 'source' | 'target', labels: Labels): string[] {
   if (inhibition.equal.length === 0) return [`${rule}`]
   return inhibition.equal.flatMap((pair, index) => {

@@ -19,7 +19,7 @@ export type AccessPath = '/' | '/nodes' | '/vms' | '/storage'
 
 export type RequiredPrivilege = {
   readonly path: AccessPath
-  /** Any one of these privileges is enough. The first is the one to grant. */
+  /** The feature needs any one of these privileges. The generated role grants the first. */
   readonly anyOf: readonly string[]
   /** True if the privilege is also needed on subpaths, because the token would otherwise see only some objects. */
   readonly below: boolean

@@ -10,7 +10,7 @@ import { intervalS } from './schedule.ts'
 const MANUAL_BACKUP_ALERT_S = 86_400
 
 /**
- * A guest's failure is attributed to the guest. A failure that kept the job from its guests is attributed to the node.
+ * Reports a failed backup for the affected guest, or for the node if the job failed before it reached all its guests.
  */
 const backupFailed: Rule = {
   name: 'PveBackupFailed',
@@ -40,7 +40,8 @@ const backupFailed: Rule = {
   },
   isKnown({ model }, subject) {
     if (!model.trusted || model.sections.tasks?.fresh !== true || isBackupUnread(model.tasks)) return false
-    // The task list is short, so a failure that has dropped off it is not resolved unless the guest or node is gone.
+    // Proxmox lists only recent tasks, so a failure that is no longer listed does not resolve the alert unless the
+    // guest or node was removed.
     if (!subject.includes('/')) {
       const isThere = model.nodes.some(({ name }) => name === subject)
       return !isThere || model.tasks.some(({ type, node, endS }) => type === 'vzdump' && node === subject && endS)
@@ -112,7 +113,10 @@ function replicatedGuest({ guest: vmid }: Replication, { model }: RuleContext): 
   return guest === undefined ? `guest ${vmid}` : guestName(guest)
 }
 
-/** Builds the `over` function of a replication alert. `recovered` describes a job that is still enabled. */
+/**
+ * Builds the function that describes how a replication alert ended. `recovered` is the text for a job that is still
+ * enabled.
+ */
 function jobOutcome(recovered: string): Rule['over'] {
   return (id, { model }) => {
     const job = model.replication.find((each) => each.id === id)
@@ -161,7 +165,7 @@ const replicationStale: Rule = {
   name: 'PveReplicationStale',
   holding: (context) =>
     jobs(context.model)
-      // A job that has never succeeded is measured against its scheduled time.
+      // If a job has never succeeded, compare the current time with its scheduled time instead.
       .filter(({ lastSyncS, nextSyncS, schedule }) => {
         const nowS = context.model.at.wallMs / 1000
         if (lastSyncS === 0) return nextSyncS > 0 && nowS > nextSyncS + GRACE_S

@@ -72,7 +72,10 @@ function suppressionReason(
 
 const MOVING = new Set(['migrate', 'relocate', 'recovery', 'fence', 'request_stop'])
 
-/** The age of the tag is not stored, because the alert itself stays pending for a day. */
+/**
+ * Reports guests that have the `maintenance` tag. The tag's age need not be stored, because the alert fires only after
+ * a day.
+ */
 const maintenanceTagStale: Rule = {
   name: 'PveGuestMaintenanceTagStale',
   holding: (context) =>

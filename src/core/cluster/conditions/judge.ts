@@ -16,7 +16,7 @@ const RULES: readonly Rule[] = [
   ...upkeepRules,
 ]
 
-/** The current status of one alert, in the form of an `observed` input. */
+/** The current status of one cluster alert, as it is passed to the alerting code. */
 export type AlertObservation = {
   readonly name: ClusterAlert
   /** The subject, as `CLUSTER` or `CLUSTER/NAME`. */
@@ -94,7 +94,8 @@ function findingsOf(
 ): AlertObservation[] {
   const { name } = rule
   if (held.suppressedBy !== undefined) {
-    // Suppression leaves a firing alert alone, because its cause was real. A pending alert is reset.
+    // Suppression does not affect an alert that is already firing, because its cause was real. It only clears a pending
+    // alert.
     return open === undefined || open.firing ? [] : [{ name, subject, holds: false, sentence: held.suppressedBy }]
   }
   const holds: AlertObservation = {

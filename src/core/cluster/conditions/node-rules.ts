@@ -97,7 +97,7 @@ const haFence: Rule = {
   over: (node) => `HA is no longer fencing ${node}.`,
 }
 
-/** The reset follows within two minutes of the first warning. */
+/** A node is reset within two minutes of the first watchdog warning, so older warnings are ignored. */
 const COUNTDOWN_MS = 150_000
 
 const fenceCountdown: Rule = {
@@ -106,7 +106,7 @@ const fenceCountdown: Rule = {
     Object.entries(clues.fences ?? {})
       .filter(([, { at }]) => elapsedMs(at, model.at) <= COUNTDOWN_MS)
       .map(([subject, { sentence }]) => ({ subject, sentence })),
-  // If the caller provides no fence data, another component reports this alert.
+  // If the caller provides no data on fence countdowns, another component is responsible for this alert.
   isKnown: ({ clues }) => clues.fences !== undefined,
   over: nodeOutcome(({ name, online, own }) => {
     const over = `The fence countdown on ${name} is over`
@@ -140,7 +140,7 @@ const nodeRebooted: Rule = {
   over: (node) => `No further unexpected reboot of ${node} was seen.`,
 }
 
-/** The verdict's sentence starts with the node name, which is removed here, and already states any uncertainty. */
+/** Describes an unexpected reboot. The node name is removed from the start of the explanation to avoid repeating it. */
 function rebooted(node: string, { sentence }: RebootVerdict): string {
   const cause = sentence.replace(`${node}: `, '')
   return `${node} rebooted unexpectedly. ${cause} For details, run proxmox-watchdog why ${node}.`

@@ -63,7 +63,7 @@ function describeFenceRisk({ nodes }: ClusterModel, node: string): string {
     : 'If HA is active on it, its watchdog resets it.'
 }
 
-/** Reports whether a node is offline and not responding, which another alert covers. */
+/** Reports whether a node is offline and not responding. A separate alert covers that case. */
 function isAway({ nodes, agreement }: ClusterModel, node: string): boolean {
   const standing = agreement.views[node]?.standing
   return nodes.find(({ name }) => name === node)?.online !== true && standing !== 'no-quorum'
@@ -74,7 +74,8 @@ const marginZero: Rule = {
   holding(context) {
     const { nodes } = context.model
     const margin = reportedMargin(context.model)
-    // A single node or a two-node cluster without a QDevice never has a margin. The audit reports that instead.
+    // A single node, or a two-node cluster without a QDevice, can never survive a node failure. The audit reports that
+    // instead.
     if (
       margin === undefined ||
       nodes.length < 2 ||
@@ -88,7 +89,7 @@ const marginZero: Rule = {
       {
         subject: CLUSTER,
         sentence: `Cluster ${context.model.cluster} loses quorum if one more node fails: ${votes}.`,
-        // An operator who reboots the nodes one by one already knows about the reduced margin.
+        // Do not alert during planned reboots, because the operator already knows that votes are missing.
         suppressedBy: away.length === 0 ? qdeviceAwayOnPurpose(context) : allOnPurpose(away, context),
       },
     ]

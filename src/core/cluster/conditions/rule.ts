@@ -15,7 +15,10 @@ export type ExternalFacts = {
   readonly reboots?: Readonly<Record<string, { readonly at: At; readonly verdict: RebootVerdict }>>
   /** The nodes that are in maintenance or are being updated by the watchdog. */
   readonly inHands?: readonly string[]
-  /** This is set while the power failure plan is running in the cluster. The plan reports its own effects. */
+  /**
+   * The reason to suppress alerts while the power failure plan is running in the cluster. The plan sends its own
+   * notifications.
+   */
   readonly powerFailure?: string
 }
 
@@ -40,7 +43,9 @@ export type ActiveCondition = {
   readonly episode?: string
 }
 
-/** A level-triggered rule that evaluates one alert for all subjects. */
+/**
+ * A rule that evaluates one alert against the current state of the cluster, for all nodes, guests or other subjects.
+ */
 export type Rule = {
   readonly name: ClusterAlert
   holding(context: RuleContext): readonly ActiveCondition[]
@@ -49,11 +54,11 @@ export type Rule = {
    * return. If there is none, the alert stays unchanged.
    */
   isKnown(context: RuleContext, subject: string): boolean
-  /** Describes how the alert ended. It is called only if `isKnown` is true. */
+  /** Describes how the alert ended. It is called only if fresh data shows that the condition is false. */
   over(subject: string, context: RuleContext): string
 }
 
-/** The `isKnown` function for rules that depend only on the trusted view. */
+/** Reports whether a node with quorum has recently reported the state of the cluster. */
 export function hasTrustedView({ model }: RuleContext): boolean {
   return model.trusted
 }
@@ -69,7 +74,7 @@ export function isGuestListFresh({ model }: RuleContext): boolean {
   return model.trusted && model.sections.resources?.fresh === true
 }
 
-/** Builds the `over` function of a guest alert. `describe` is called only if the guest still exists. */
+/** Builds the function that describes how a guest alert ended. `describe` is called only if the guest still exists. */
 export function guestOutcome(describe: (name: string, guest: GuestModel) => string): Rule['over'] {
   return (id, context) => {
     const guest = findGuestById(context.model, id)
@@ -80,7 +85,10 @@ export function guestOutcome(describe: (name: string, guest: GuestModel) => stri
   }
 }
 
-/** Builds the `over` function of a node alert. `describe` is called only if the node is still in the cluster. */
+/**
+ * Builds the function that describes how a node alert ended. `describe` is called only if the node is still in the
+ * cluster.
+ */
 export function nodeOutcome(describe: (node: NodeModel, context: RuleContext) => string): Rule['over'] {
   return (name, context) => {
     const node = context.model.nodes.find((each) => each.name === name)

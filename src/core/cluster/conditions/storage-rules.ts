@@ -17,7 +17,9 @@ function storagesOfSubject({ storages }: ClusterModel, subject: string): readonl
 const storageLabel = ({ storage, node, shared }: StorageModel) =>
   shared ? `Shared storage ${storage}` : `Storage ${storage} on ${node}`
 
-/** Builds the `over` function of a storage alert. `recovered` describes a storage that is active. */
+/**
+ * Builds the function that describes how a storage alert ended. `recovered` is the text for a storage that is active.
+ */
 function storageOutcome(recovered: string): Rule['over'] {
   return (subject, { model }) => {
     const storages = storagesOfSubject(model, subject)
@@ -63,7 +65,10 @@ const storageInactive: Rule = {
   over: storageOutcome('active again'),
 }
 
-/** A file server or a slowly imported pool may come up after the node, and is given this long to do so. */
+/**
+ * How long a storage may stay inactive after its node boots, because a file server or a pool may come up later than the
+ * node.
+ */
 const STORAGE_GRACE_S = 600
 
 /** Explains why a storage is expected to be inactive: its node is in maintenance, shutting down or booting. */

@@ -3,7 +3,7 @@ import type { ClusterModel, NodeModel } from '../model-types.ts'
 import type { ApiFailure } from '../types.ts'
 import { type ActiveCondition, nodeOutcome, type Rule } from './rule.ts'
 
-/** Returns a condition for each node for which `say` returns a sentence. */
+/** Returns an active condition for each node for which the callback returns a description. */
 function conditionsPerNode(
   nodes: readonly NodeModel[],
   say: (node: NodeModel) => string | undefined,
@@ -16,7 +16,7 @@ function conditionsPerNode(
 
 const nodeOf = ({ nodes }: ClusterModel, name: string) => nodes.find((node) => node.name === name)
 
-/** The state is known if the node recently reported the field, or has been removed from the cluster. */
+/** Builds a check that passes if a node has recently reported the given field, or has been removed from the cluster. */
 function isFieldFresh(field: 'updates' | 'certificates'): Rule['isKnown'] {
   return ({ model }, subject) => {
     const node = nodeOf(model, subject)

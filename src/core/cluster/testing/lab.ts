@@ -47,7 +47,7 @@ export type LabSpec = {
   readonly storages?: readonly StorageRow[]
   readonly ha?: Partial<HaStatus>
   readonly replication?: readonly Replication[]
-  /** Fields that override those of every view. */
+  /** Fields that are overridden in the view of every node. */
   readonly view?: Partial<NodeView>
   readonly now?: At
 }
