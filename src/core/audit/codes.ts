@@ -32,7 +32,7 @@ export const AUDIT_CODES = {
   },
   'mux-missing': {
     severity: 'warning',
-    why: 'HA starts no service on a node where it cannot open the watchdog.',
+    why: 'HA does not start services on a node where it cannot open the watchdog.',
   },
   'watchdog-unseen': {
     severity: 'info',
@@ -70,7 +70,7 @@ export const AUDIT_CODES = {
   },
   'not-seen': {
     severity: 'warning',
-    why: 'The watchdog holds back power cycles until it knows what the other nodes see.',
+    why: 'The watchdog postpones power cycles until it can read the state of the cluster.',
   },
   'runs-on-cluster': {
     severity: 'warning',
@@ -85,7 +85,10 @@ export const AUDIT_CODES = {
     why: 'Without a name server, the watchdog cannot reach power strips, mail servers or chat services by name.',
   },
   'gateway-on-cluster': { severity: 'warning', why: 'If the gateway fails, no notification leaves the local network.' },
-  'channel-on-cluster': { severity: 'warning', why: 'It may go down in the very failure that it should report.' },
+  'channel-on-cluster': {
+    severity: 'warning',
+    why: 'A cluster failure could also take down the service that should report it.',
+  },
   'all-channels-on-cluster': {
     severity: 'critical',
     why: 'If the cluster fails, nobody is notified.',
@@ -101,13 +104,16 @@ export const AUDIT_CODES = {
   'no-endpoint': { severity: 'warning', why: 'The cluster is not monitored.' },
   'one-endpoint': {
     severity: 'warning',
-    why: 'If that node fails, the watchdog cannot see the cluster and holds back power cycles (peers-unknown).',
+    why: 'If that node fails, the watchdog cannot see the cluster and postpones power cycles.',
   },
   'node-without-endpoint': {
     severity: 'info',
     why: 'Its view of the cluster cannot be compared with the views of the other nodes.',
   },
-  'certificate-unchecked': { severity: 'warning', why: 'The token is sent to whoever answers at that address.' },
+  'certificate-unchecked': {
+    severity: 'warning',
+    why: 'The API token could be sent to a server that impersonates the node.',
+  },
   'token-lacks': { severity: 'warning', why: 'The features that need these privileges do not work.' },
   'token-too-strong': {
     severity: 'warning',
@@ -127,7 +133,7 @@ export const AUDIT_CODES = {
   },
   'api-open': {
     severity: 'info',
-    why: 'Names, addresses, outlets and alerts help an intruder to find their way around.',
+    why: 'Names, addresses, outlets and alerts give an intruder useful information about the network.',
   },
 } as const satisfies Record<string, AuditCodeDefinition>
 export type AuditCode = keyof typeof AUDIT_CODES

@@ -74,7 +74,7 @@ function localMachineFindings({ fping, stateDirectory, stateOnTmpfs, image, open
       : [
           finding(
             'api-open',
-            `Anybody who reaches ${openApi.where} can read ${openApi.withPage ? 'the page, ' : ''}the API and the metrics without a login.`,
+            `Anyone who can reach ${openApi.where} can read ${openApi.withPage ? 'the page, ' : ''}the API and the metrics without a login.`,
             'Set `http: { read: login }`, and give Prometheus a token from `tokens add`.',
           ),
         ]),

@@ -100,7 +100,7 @@ describe('HA activity', () => {
     const ha = { services: [service('vm:100', 'pve1', 'started')], master: { node: 'pve3', timestampS: 1 } }
     expect(peers({ specs: dead3, ha })).toMatchObject({
       fencedNodes: ['pve3'],
-      haBusy: 'HA is busy: its manager on pve3 is offline and no other has taken over.',
+      haBusy: 'HA is busy: its manager on pve3 is offline and no other node has taken over.',
     })
   })
 

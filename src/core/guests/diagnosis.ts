@@ -28,10 +28,10 @@ export function diagnose(facts: WatchdogFacts): Diagnosis {
   if (sample.state === 'watchdog') return { verdict: 'paused', sentence: pausedAdvice(sample.vmid) }
   if (settings.current === undefined) {
     if (settings.next === undefined) return { verdict: 'none', sentence: 'It has no watchdog device.' }
-    return { verdict: 'pending', sentence: 'It gets its watchdog device when Proxmox next starts it.' }
+    return { verdict: 'pending', sentence: 'Its watchdog device is added the next time Proxmox starts it.' }
   }
   if (sample.state !== 'running') return { verdict: 'not-running', sentence: `Its status is ${sample.state}.` }
-  if (settings.isWindows) return { verdict: 'unfed', sentence: 'Windows comes without a driver for the device.' }
+  if (settings.isWindows) return { verdict: 'unfed', sentence: 'Windows has no driver for this watchdog device.' }
   if (settings.current.model !== 'i6300esb') {
     return { verdict: 'unknown', sentence: `Only an i6300esb can be checked, not an ${settings.current.model}.` }
   }

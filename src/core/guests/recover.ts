@@ -92,13 +92,14 @@ function multipleHangsHold({ guest, model, tracks, policy, now }: RecoveryContex
   })
   if (others.length === 0) return undefined
   const names = [...others.slice(0, 3).map(guestName), ...(others.length > 3 ? [`${others.length - 3} more`] : [])]
-  return { code: 'several-hang', sentence: `${list(names)} stopped responding too, which points to the storage.` }
+  return { code: 'several-hang', sentence: `${list(names)} stopped responding too, which suggests a storage problem.` }
 }
 
 function ownHold({ record, signs }: GuestTrack, { policy, now }: RecoveryContext): Hold | undefined {
   const within = (at: At | undefined, ms: number) => at !== undefined && elapsedMs(at, now) < ms
   if (signs.probesDead !== true) {
-    const sentence = 'No probe confirms the hang: it has never answered one, or the probes do not work.'
+    const sentence =
+      'The hang cannot be confirmed: the VM has never responded to a network probe, or the probes are not working.'
     return { code: 'probes-unknown', sentence }
   }
   if (record.outageResets >= policy.maxResetsPerOutage) {
@@ -118,7 +119,7 @@ function ownHold({ record, signs }: GuestTrack, { policy, now }: RecoveryContext
   if (!within(signs.excusedAt, policy.afterMs)) return undefined
   return {
     code: 'settling',
-    sentence: `A possible external cause has just ended, so it gets ${durationText(policy.afterMs)} to recover.`,
+    sentence: `A condition that may have stalled the VM has just ended, so it is given ${durationText(policy.afterMs)} to recover.`,
   }
 }
 
@@ -151,7 +152,7 @@ export function siteHold(state: State, target: HoldTarget, now: At): Hold | unde
   if (roundOf(state).referencesAnswer === false) {
     return {
       code: 'self-isolated',
-      sentence: 'No reference target answers: the problem may be the watchdog’s own network.',
+      sentence: 'None of the reference targets is reachable, so the problem may be the watchdog’s own network.',
     }
   }
   return hold

@@ -170,7 +170,7 @@ const EVIDENCE: Readonly<Record<ResetSource, string>> = {
   journal: 'qmeventd logged the expiry',
   agent: 'its kernel reports that the watchdog caused this boot',
   status: 'QEMU reports the status "watchdog"',
-  balloon: 'it restarted without a Proxmox task, but a reboot from inside looks the same',
+  balloon: 'it restarted without a Proxmox task, but this could also be a normal reboot from inside the VM',
 }
 
 /** Builds the event for a watchdog expiry. `name` has the form `web1 (qemu/100) on pve1`. */

@@ -49,5 +49,5 @@ export function newerTagsOf({
   newerTag,
   closerTags,
 }: Pick<CheckedImage, 'newerTag' | 'closerTags'>): string | undefined {
-  return newerTag && `${newerTag} is available.${closerTags ? ` Closer to yours: ${closerTags.join(', ')}.` : ''}`
+  return newerTag && `${newerTag} is available.${closerTags ? ` Smaller upgrades: ${closerTags.join(', ')}.` : ''}`
 }

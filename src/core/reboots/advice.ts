@@ -3,7 +3,7 @@ import type { RebootCause } from './types.ts'
 /** Short advice for each cause. docs/reboots.md has details under the same names. */
 export const ADVICE: Readonly<Record<RebootCause, string>> = {
   'quorum-loss-fence':
-    'Check the corosync links and the votes. A second link or a QDevice keeps quorum when one of them fails.',
+    'Check the corosync links and the votes. A second link or a QDevice helps the cluster keep quorum after a failure.',
   'ha-client-expired':
     'Find out what kept pve-ha-lrm or pve-ha-crm from running for a minute: load, hung storage, pmxcfs.',
   'ha-client-died':
@@ -19,7 +19,7 @@ export const ADVICE: Readonly<Record<RebootCause, string>> = {
     'Undo any overclocking, update firmware and microcode, then test memory, CPU and power supply. A machine check decoder can name the faulty part.',
   panic: 'Save the full panic message. Try another kernel, and test the memory.',
   'power-loss': 'Check the outlet, the cable, the power supply and the UPS.',
-  'hard-reset': 'Ask who had access to it, and check the event log of its management controller.',
+  'hard-reset': 'Find out who had access to the machine, and check the event log of its management controller.',
   'own-cycle': 'Find out why it stopped responding: `events --host` shows what happened before the power cycle.',
   'clean-reboot': 'Nothing, if it was intended.',
   'clean-shutdown': 'Nothing, if it was intended.',

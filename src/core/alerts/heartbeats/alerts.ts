@@ -50,7 +50,7 @@ export function unhealthyAlert(
 ): AlertUpdate {
   const said = reasons.map((reason) => oneLine(reason, MAX_REASON)).filter((reason) => reason !== '')
   const more = said.length > MAX_REASONS ? ` And ${said.length - MAX_REASONS} more.` : ''
-  const words = said.length === 0 ? 'It gives no reason.' : `${said.slice(0, MAX_REASONS).join(' ')}${more}`
+  const words = said.length === 0 ? 'No reason was given.' : `${said.slice(0, MAX_REASONS).join(' ')}${more}`
   return alert(expectation, HEARTBEAT_UNHEALTHY, startsMs, {
     summary: `${expectation.name} reports that it is unhealthy`,
     description: `${senderDisplayName(expectation.name, watched)} reports: ${words}`,

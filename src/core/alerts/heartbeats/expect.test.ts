@@ -165,7 +165,7 @@ describe('an unhealthy sender', () => {
     expect(text.isWellFormed()).toBe(true)
     expect(text.length).toBeLessThan(1_000)
     const none = recordHeartbeat(SITE, newSenderRecord('site', START), { well: false, reasons: [' \n'] }, past(0))
-    expect(none.ill?.annotations.description).toBe('site reports: It gives no reason.')
+    expect(none.ill?.annotations.description).toBe('site reports: No reason was given.')
   })
 })
 
@@ -261,11 +261,11 @@ describe('stored records', () => {
     const at = past(10 * MINUTE)
     const sentence = (watched: SenderRecord, expectation = SITE) => statusOf(expectation, watched, START, at).sentence
     expect(sentence(newSenderRecord('site', START))).toBe(
-      'site has not sent a heartbeat yet. Without a heartbeat it counts as missing in 20 min.',
+      'site has not sent a heartbeat yet. It will be reported as missing unless a heartbeat arrives within 20 min.',
     )
     const usual = run(SITE, every(MINUTE, 10), 9 * MINUTE)
     expect(sentence(usual)).toBe(
-      'site is healthy; it sends a heartbeat every 1 min (learned). Without a heartbeat it counts as missing in 2 min.',
+      'site is healthy; it sends a heartbeat every 1 min (learned). It will be reported as missing unless a heartbeat arrives within 2 min.',
     )
     expect(sentence(usual, { name: 'site', everyMs: 120_000 })).toContain('every 2 min (configured)')
     expect(sentence(run(SITE, [0], 0))).toContain('its interval is being learned')

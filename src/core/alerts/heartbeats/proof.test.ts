@@ -30,17 +30,17 @@ describe('failing health checks', () => {
   test.each<[HealthPart, string, Partial<HealthFacts>]>([
     [
       'rounds',
-      'No round of probes has finished for 1 min 31 s; one is due every 30 s.',
+      'No probe round has finished for 1 min 31 s; one is due every 30 s.',
       { rounds: { intervalMs: 30_000, lastDoneMs: NOW - 91_000, lost: 0 } },
     ],
     [
       'rounds',
-      'No round of probes has finished since the start; one is due every 30 s.',
+      'No probe round has finished since startup; one is due every 30 s.',
       { startedMs: NOW - 91_000, rounds: { intervalMs: 30_000, lost: 0 } },
     ],
     [
       'rounds',
-      '2 rounds of probes in a row were lost: a probe is stuck.',
+      '2 consecutive probe rounds were skipped because a probe is stuck.',
       { rounds: { intervalMs: 30_000, lastDoneMs: NOW - 80_000, lost: 2 } },
     ],
     [
@@ -50,7 +50,7 @@ describe('failing health checks', () => {
     ],
     [
       'outbox',
-      'A critical alert has reached nobody for 11 min.',
+      'A critical alert has remained undelivered for 11 min.',
       { outbox: { oldestCriticalMs: NOW - 11 * MINUTE, oldestInboxMs: NOW - 1000 } },
     ],
     [
@@ -76,7 +76,7 @@ describe('failing health checks', () => {
     ],
     [
       'drill',
-      'The last drill, 1 h ago, did not arrive on mail and ntfy.',
+      'The last alert delivery drill, 1 h ago, failed on mail and ntfy.',
       {
         drill: {
           everyMs: DAY,
@@ -87,12 +87,12 @@ describe('failing health checks', () => {
     ],
     [
       'drill',
-      'No drill has arrived for 2 d 1 h; one is due every 24 h.',
+      'No alert delivery drill has succeeded for 2 d 1 h; one is due every 24 h.',
       { drill: { everyMs: DAY, expectedSinceMs: 0, last: { atMs: NOW - 49 * 60 * MINUTE, ok: true, failed: [] } } },
     ],
     [
       'drill',
-      'No drill has arrived for 3 d 0 h; one is due every 24 h.',
+      'No alert delivery drill has succeeded for 3 d 0 h; one is due every 24 h.',
       { drill: { everyMs: DAY, expectedSinceMs: NOW - 3 * DAY } },
     ],
     ['receivers', 'Nobody can be notified: no channel is configured.', { hasChannels: false }],
@@ -135,7 +135,7 @@ describe('right after the start', () => {
     expect(prove(fresh)).toEqual({
       well: false,
       early: true,
-      reasons: ['The first round of probes since the start is not done yet.'],
+      reasons: ['The first probe round since startup has not finished yet.'],
     })
     expect(prove(fresh, ['store'])).toMatchObject({ well: true, early: false })
   })

@@ -57,7 +57,7 @@ export function evaluateHealth(
   if (reasons.length > 0) return { well: false, early: false, reasons }
   const early = counts.includes('rounds') && facts.rounds !== undefined && lastRoundMs(facts) === undefined
   return early
-    ? { well: false, early, reasons: ['The first round of probes since the start is not done yet.'] }
+    ? { well: false, early, reasons: ['The first probe round since startup has not finished yet.'] }
     : { well: true, early, reasons }
 }
 
@@ -73,11 +73,11 @@ const CHECKS: Readonly<Record<HealthPart, (facts: HealthFacts, nowMs: number) =>
     const lastMs = lastRoundMs(facts)
     const ageMs = nowMs - (lastMs ?? startedMs)
     if (ageMs > ROUNDS_LATE * rounds.intervalMs) {
-      const since = lastMs === undefined ? 'since the start' : `for ${durationText(ageMs)}`
-      return [`No round of probes has finished ${since}; one is due every ${durationText(rounds.intervalMs)}.`]
+      const since = lastMs === undefined ? 'since startup' : `for ${durationText(ageMs)}`
+      return [`No probe round has finished ${since}; one is due every ${durationText(rounds.intervalMs)}.`]
     }
     // One skipped probe round is harmless, but two in a row mean that a probe is stuck.
-    return rounds.lost > 1 ? [`${rounds.lost} rounds of probes in a row were lost: a probe is stuck.`] : []
+    return rounds.lost > 1 ? [`${rounds.lost} consecutive probe rounds were skipped because a probe is stuck.`] : []
   },
   store: ({ storeWritable }) =>
     storeWritable ? [] : ['The state cannot be written: alerts cannot be stored, and no power cycle is started.'],
@@ -85,7 +85,7 @@ const CHECKS: Readonly<Record<HealthPart, (facts: HealthFacts, nowMs: number) =>
     const { oldestCriticalMs, oldestInboxMs } = outbox
     const reasons: string[] = []
     if (oldestCriticalMs !== undefined && nowMs - oldestCriticalMs > CRITICAL_STUCK_MS) {
-      reasons.push(`A critical alert has reached nobody for ${durationText(nowMs - oldestCriticalMs)}.`)
+      reasons.push(`A critical alert has remained undelivered for ${durationText(nowMs - oldestCriticalMs)}.`)
     }
     if (oldestInboxMs !== undefined && nowMs - oldestInboxMs > INBOX_STUCK_MS) {
       reasons.push(`Incoming alerts have waited ${durationText(nowMs - oldestInboxMs)} to be processed.`)
@@ -109,11 +109,13 @@ const CHECKS: Readonly<Record<HealthPart, (facts: HealthFacts, nowMs: number) =>
     const { last, everyMs, expectedSinceMs } = drill
     if (last?.ok === false) {
       const by = last.failed.length === 0 ? '' : ` on ${list(last.failed)}`
-      return [`The last drill, ${durationText(nowMs - last.atMs)} ago, did not arrive${by}.`]
+      return [`The last alert delivery drill, ${durationText(nowMs - last.atMs)} ago, failed${by}.`]
     }
     const ageMs = nowMs - (last?.atMs ?? expectedSinceMs)
     if (ageMs <= DRILL_PERIODS * everyMs) return []
-    return [`No drill has arrived for ${durationText(ageMs)}; one is due every ${durationText(everyMs)}.`]
+    return [
+      `No alert delivery drill has succeeded for ${durationText(ageMs)}; one is due every ${durationText(everyMs)}.`,
+    ]
   },
   receivers: ({ hasChannels }) => (hasChannels ? [] : ['Nobody can be notified: no channel is configured.']),
 }

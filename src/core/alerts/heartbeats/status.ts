@@ -43,7 +43,7 @@ function sentenceOf(
   const { name, missing, ill } = watched
   if (state === 'missing') return missing?.annotations.description ?? ''
   if (state === 'ill') return ill?.annotations.description ?? ''
-  const until = `Without a heartbeat it counts as missing in ${durationText(left)}.`
+  const until = `It will be reported as missing unless a heartbeat arrives within ${durationText(left)}.`
   if (state === 'waiting') return `${name} has not sent a heartbeat yet. ${until}`
   const period = periodMs(expectation, watched)
   if (period === undefined) return `${name} is healthy; its interval is being learned. ${until}`

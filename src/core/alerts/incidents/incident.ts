@@ -130,9 +130,9 @@ export function highestSeverity(severities: readonly AlertSeverity[]): AlertSeve
   return severities.reduce((one, other) => (severityRank(other) > severityRank(one) ? other : one), 'info')
 }
 
-/** Returns a sentence such as `It is over after 15 min.` */
+/** Returns a sentence such as `The alert resolved after 15 min.` */
 export function describeResolution(startsMs: number, endsMs: number): string {
-  return endsMs > startsMs ? `It is over after ${durationText(endsMs - startsMs)}.` : 'It is over.'
+  return endsMs > startsMs ? `The alert resolved after ${durationText(endsMs - startsMs)}.` : 'The alert resolved.'
 }
 
 function textOf(texts: Labels, name: string): string {

@@ -74,7 +74,7 @@ describe('an alert that fires', () => {
     const [step] = taken(update(), { firing })
     expect(step).toMatchObject({ of: 7, events: ['escalated'] })
     expect(step?.lines).toEqual([
-      'escalated: It was warning and is critical now. It was acknowledged at a lower severity and must be acknowledged again.',
+      'escalated: The severity changed from warning to critical. It was acknowledged at a lower severity and must be acknowledged again.',
     ])
     expect(step?.incident.acknowledged).toBeUndefined()
     expect(step?.incident.severity).toBe('critical')
@@ -82,14 +82,14 @@ describe('an alert that fires', () => {
 
   test('an alert whose severity falls only edits its messages', () => {
     const [step] = taken(update({ severity: 'info' }), { firing: incident() })
-    expect(step).toMatchObject({ events: ['update'], lines: ['changed: It was critical and is info now.'] })
+    expect(step).toMatchObject({ events: ['update'], lines: ['changed: The severity changed from critical to info.'] })
   })
 
   test('an alert that starts again closes the incident whose resolution was lost, and opens a new one', () => {
     const source = 'alertmanager'
     const [old, fresh] = taken(update({ source, startsMs: 700_000 }), { firing: incident({ source }) })
     expect(old).toMatchObject({ of: 7, status: 'resolved', endsMs: 700_000, events: ['resolved'] })
-    expect(old?.lines[0]).toContain('Its end was not reported')
+    expect(old?.lines[0]).toContain('no resolution was received')
     expect(fresh).toMatchObject({ of: 'new', status: 'firing', startsMs: 700_000, events: ['firing'] })
   })
 
@@ -121,7 +121,7 @@ describe('an alert that resolves', () => {
   test('a resolution ends its incident', () => {
     const [step] = taken(ended({ annotations: { runbook: 'x' } }), { firing: incident() })
     expect(step).toMatchObject({ of: 7, status: 'resolved', endsMs: 800_000, events: ['resolved'] })
-    expect(step?.lines).toEqual(['resolved: It is over after 5 min.'])
+    expect(step?.lines).toEqual(['resolved: The alert resolved after 5 min.'])
     expect(step?.incident.annotations).toEqual({ summary: 'pve1 is down', runbook: 'x' })
   })
 
@@ -154,7 +154,7 @@ describe('an alert that resolves', () => {
   test('the resolution of an unknown alert sends both its start and its end', () => {
     const [step] = taken(ended())
     expect(step).toMatchObject({ of: 'new', status: 'resolved', endsMs: 800_000, events: ['firing', 'resolved'] })
-    expect(step?.lines).toEqual(['fired: pve1 is down', 'resolved: It is over after 5 min.'])
+    expect(step?.lines).toEqual(['fired: pve1 is down', 'resolved: The alert resolved after 5 min.'])
   })
 
   test('the resolution of a missed later incident sends both its start and its end', () => {

@@ -72,7 +72,7 @@ function applyFiring(
     return [updateFiring(firing, update, nowMs)]
   }
   const endsMs = Math.max(firing.startsMs, Math.min(update.startsMs, nowMs))
-  const unnoticed = `Its end was not reported; it is firing again. ${describeResolution(firing.startsMs, endsMs)}`
+  const unnoticed = `The alert fired again, although no resolution was received. ${describeResolution(firing.startsMs, endsMs)}`
   return [
     {
       incident: { ...firing, status: 'resolved', endsMs, updatedMs: nowMs },
@@ -126,7 +126,7 @@ function updateFiring(firing: Incident, update: AlertUpdate, nowMs: number): Inc
   }
   const louder = severityRank(severity) - severityRank(firing.severity)
   if (louder === 0) return { incident, lines: [], events: [] }
-  const change = `It was ${firing.severity} and is ${severity} now.`
+  const change = `The severity changed from ${firing.severity} to ${severity}.`
   if (louder < 0) return { incident, lines: [{ kind: 'changed', sentence: change }], events: ['update'] }
   const { acknowledged, ...unacknowledged } = incident
   const line: TimelineLine = {

@@ -101,7 +101,7 @@ const EXAMPLES: readonly Example[] = [
     },
     why: 'pve2 could not be switched off; outlet strip/1 is verified on.',
     end: (rig) => rig.plan({}, [{ offCommittedAt: rig.now }]),
-    over: 'pve2 is being power-cycled once more.',
+    over: 'pve2 is being power-cycled again.',
   },
   {
     name: 'ProxmoxOutletNotOn',
@@ -140,7 +140,7 @@ const EXAMPLES: readonly Example[] = [
     },
     why: 'pve2 is down, and only dry-run mode prevents a power cycle. Nothing was switched.',
     end: (rig) => rig.reload({ mode: 'act' }),
-    over: 'pve2 would not be power-cycled any more.',
+    over: 'pve2 would no longer be power-cycled.',
   },
   {
     name: 'ProxmoxStorm',
@@ -160,7 +160,7 @@ const EXAMPLES: readonly Example[] = [
       rig.record('pve2', { mappingSuspect: { at: rig.now, sentence: 'pve2 answers although it is off.' } }),
     why: 'pve2 answers although it is off. pve2 is not power-cycled until you run proxmox-watchdog outlets verify pve2.',
     end: (rig) => rig.record('pve2', { mappingSuspect: undefined }),
-    over: 'The outlet of pve2 is trusted again.',
+    over: 'The outlet mapping of pve2 is no longer in doubt.',
   },
   {
     name: 'OutletNameMismatch',
@@ -185,7 +185,7 @@ const EXAMPLES: readonly Example[] = [
       const readings = { '1': { state: 'on' as const, watts: 180.4, at: rig.now } }
       return rig.device({ highPower: { '1': { since: rig.now, told: false } }, readings })
     },
-    why: 'It draws 180 W, its limit is 150 W.',
+    why: 'It draws 180 W, but its limit is 150 W.',
     end: (rig) => rig.device({ highPower: {}, readings: { '1': { state: 'on', watts: 90, at: rig.now } } }),
     over: 'Outlet strip/1 is within its limit again.',
   },
@@ -220,7 +220,7 @@ const EXAMPLES: readonly Example[] = [
       rig.device({ reachable: false, troubleTold: true, lastError: { code: 'timeout', sentence: 'No reply.' } }),
     why: 'No reply. Its hosts cannot be power-cycled until this is fixed.',
     end: (rig) => rig.device({ reachable: true, troubleTold: false, lastError: undefined }),
-    over: 'strip answers again.',
+    over: 'strip is responding again.',
   },
   {
     name: 'PowerDeviceCredentialsRefused',
@@ -248,17 +248,17 @@ const EXAMPLES: readonly Example[] = [
     name: 'PowerDeviceIdentityMismatch',
     labels: { device: 'strip' },
     begin: (rig) => rig.device({ identityOk: false }),
-    why: 'It does not identify itself as 8006AF01: nothing is switched on it.',
+    why: 'It does not identify itself as 8006AF01, so its outlets are not switched.',
     end: (rig) => rig.device({ identityOk: true }),
-    over: 'strip is the pinned device.',
+    over: 'strip has the expected identity.',
   },
   {
     name: 'WatchdogSelfIsolated',
     labels: {},
     begin: (rig) => round(rig, { isolatedSince: rig.now, referencesAnswer: false }),
-    why: 'The problem may be the watchdog’s own network: no host is power-cycled meanwhile.',
+    why: 'The problem may be the watchdog’s own network, so no host is power-cycled until it is resolved.',
     end: (rig) => round(rig, { isolatedSince: undefined, referencesAnswer: true }),
-    over: 'Reference targets answer again.',
+    over: 'The reference targets are reachable again.',
   },
   {
     name: 'WatchdogStateStore',
@@ -294,7 +294,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => rig.report('configuration-refused', 'Line 3: unknown key.'),
     why: 'Line 3: unknown key.',
     end: (rig) => rig.report('configuration-loaded', 'The configuration is in force.'),
-    over: 'A configuration has taken effect.',
+    over: 'A valid configuration has been loaded.',
   },
   {
     name: 'WatchdogHttpUnavailable',

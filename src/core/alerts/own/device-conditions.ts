@@ -35,10 +35,10 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
     why: (context, device) => `${lastError(context, device)} Its hosts cannot be power-cycled until this is fixed.`,
     end(context, device) {
       const now = context.state.devicesNow[device]
-      if (now?.reachable === true) return `${device} answers again.`
+      if (now?.reachable === true) return `${device} is responding again.`
       return now?.lastError?.code === UNSUPPORTED
-        ? `${device} answers, but with an unsupported protocol.`
-        : `${device} answers, but refuses the watchdog’s credentials.`
+        ? `${device} is responding, but uses an unsupported protocol.`
+        : `${device} is responding, but refuses the watchdog’s credentials.`
     },
   },
   PowerDeviceCredentialsRefused: {
@@ -66,10 +66,10 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
   PowerDeviceIdentityMismatch: {
     isTouched: devicesChanged,
     judge: forDevice(({ identityOk }) => (identityOk === undefined ? 'unsure' : identityOk ? 'over' : 'holds')),
-    summary: (_context, device) => `${device} is not the power device that was pinned`,
+    summary: (_context, device) => `The identity of the power device ${device} has changed`,
     why: (context, device) =>
-      `It does not identify itself as ${context.state.pins[device]?.deviceId ?? 'the pinned one'}: nothing is switched on it. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
-    end: (_context, device) => `${device} is the pinned device.`,
+      `It does not identify itself as ${context.state.pins[device]?.deviceId ?? 'the expected device'}, so its outlets are not switched. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
+    end: (_context, device) => `${device} has the expected identity.`,
   },
   OutletCannotRecover: outletFaultCondition(
     ['outlet-unreadable', 'outlet-locked', 'outlet-auto-off'],
@@ -106,7 +106,7 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
       const { device, outlet } = splitOutletKey(subject)
       const maxWatts = context.device(device)?.outlets.find((each) => each.outlet === outlet)?.maxWatts
       const watts = context.state.devicesNow[device]?.readings[outlet]?.watts ?? 0
-      return `It draws ${Math.round(watts)} W, its limit is ${maxWatts ?? 0} W.`
+      return `It draws ${Math.round(watts)} W, but its limit is ${maxWatts ?? 0} W.`
     },
     end: (_context, subject) => `Outlet ${subject} is within its limit again.`,
   },

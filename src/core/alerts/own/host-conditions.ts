@@ -96,7 +96,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     }),
     summary: (_context, host) => `The state of ${host} is unknown`,
     why: (context, host) =>
-      `Its probes have been inconclusive for ${count(hostStateOf(context, host).now?.unknownRounds ?? 0, 'round')} (${describeProbeResults(hostStateOf(context, host).now)}). It is not power-cycled meanwhile.`,
+      `Its probes have been inconclusive for ${count(hostStateOf(context, host).now?.unknownRounds ?? 0, 'round')} (${describeProbeResults(hostStateOf(context, host).now)}). It is not power-cycled while its state is unknown.`,
     end: (context, host) =>
       `Its probes are conclusive again: ${host} is ${hostStateOf(context, host).now?.verdict ?? 'being watched'}.`,
   },
@@ -111,8 +111,8 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     why: (_context, _host, record) => raisedDescriptionOf(record),
     end: (context, host) =>
       hostStateOf(context, host).now?.verdict === 'up'
-        ? `${host} answers again.`
-        : `${host} is being power-cycled once more.`,
+        ? `${host} is responding again.`
+        : `${host} is being power-cycled again.`,
   },
   ProxmoxMaxPowerCycles: {
     isTouched: (before, after, host) => recordChanged(before, after, host) || controlChanged(before, after, host),
@@ -120,7 +120,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     judge: forHostInService((context, host) =>
       context.state.hosts[host.name]?.lockout === undefined ? 'over' : 'holds',
     ),
-    summary: (_context, host) => `Power cycles do not help ${host}: the watchdog has stopped trying`,
+    summary: (_context, host) => `Power cycles did not recover ${host}, so the watchdog has stopped trying`,
     why: (context, host) =>
       `${hostStateOf(context, host).record?.lockout?.sentence ?? ''} When the host is fixed, run proxmox-watchdog lockout clear ${host}.`.trim(),
     end: (_context, host) => `The lockout of ${host} is cleared: it may be power-cycled again.`,
@@ -141,7 +141,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
       return `${since}${describeRefusals(now)}`
     },
     end(context, host) {
-      if (hostStateOf(context, host).now?.verdict === 'up') return `${host} answers again.`
+      if (hostStateOf(context, host).now?.verdict === 'up') return `${host} is responding again.`
       if (context.operationFor(host) !== undefined)
         return `The recovery of ${host} is no longer blocked: it is being power-cycled.`
       return `The recovery of ${host} is no longer blocked.`
@@ -161,8 +161,8 @@ export const hostConditions: Record<HostAlertName, Condition> = {
       `${host} is ${hostStateOf(context, host).now?.verdict ?? 'down'}, and only dry-run mode prevents a power cycle. Nothing was switched.`,
     end: (context, host) =>
       hostStateOf(context, host).now?.verdict === 'up'
-        ? `${host} answers again.`
-        : `${host} would not be power-cycled any more.`,
+        ? `${host} is responding again.`
+        : `${host} would no longer be power-cycled.`,
   },
   OutletMappingSuspect: {
     isTouched: recordChanged,
@@ -173,11 +173,11 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     summary: (_context, host) => `${host} may be mapped to the wrong outlet`,
     why: (context, host) =>
       `${hostStateOf(context, host).record?.mappingSuspect?.sentence ?? ''} ${host} is not power-cycled until you run proxmox-watchdog outlets verify ${host}.`.trim(),
-    end: (_context, host) => `The outlet of ${host} is trusted again.`,
+    end: (_context, host) => `The outlet mapping of ${host} is no longer in doubt.`,
   },
   OutletNameMismatch: outletMismatchCondition(
     'outlet-name-mismatch',
-    (host) => `The outlet of ${host} has another name on the device`,
+    (host) => `The outlet of ${host} has a different name on the power device`,
     (host) => `The name of the outlet no longer blocks the recovery of ${host}.`,
   ),
   OutletMissing: outletMismatchCondition(

@@ -130,7 +130,7 @@ describe('an alert', () => {
     const rig = new Rig()
     verdict(rig, 'down')
     const { only } = rig.reload({ disabledAlerts: ['ProxmoxHostDown', 'WatchdogDrillFailed'] })
-    expect(only).toMatchObject({ status: 'resolved', annotations: { description: 'This alert is disabled now.' } })
+    expect(only).toMatchObject({ status: 'resolved', annotations: { description: 'This alert has been disabled.' } })
     const failed = { kind: 'observed', name: 'WatchdogDrillFailed', subject: '', holds: true, sentence: 'x' } as const
     expect(rig.change(undefined, failed).alerts).toEqual([])
     expect(verdict(rig, 'down').words).toEqual([])
@@ -162,7 +162,7 @@ describe('flapping', () => {
       expect(back(rig).words).toEqual(['ProxmoxHostDown resolved'])
     }
     expect(away(rig).only.annotations.description).toContain(
-      'It has flapped 3 times within an hour: it keeps firing until it has been quiet for 10 min.',
+      'It has flapped 3 times within an hour, so it keeps firing until it has been stable for 10 min.',
     )
     expect(back(rig).words).toEqual([])
     rig.pass(8 * MINUTE)

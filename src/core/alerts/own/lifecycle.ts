@@ -149,7 +149,7 @@ function waitOrFire(
   context.draft.report('trouble-observed', why, { severity: severity === 'emergency' ? 'critical' : severity })
 }
 
-const FLAPPING_NOTE = `It has flapped ${FLAP_THRESHOLD} times within an hour: it keeps firing until it has been quiet for ${durationText(QUIET_AFTER_FLAPS_MS)}.`
+const FLAPPING_NOTE = `It has flapped ${FLAP_THRESHOLD} times within an hour, so it keeps firing until it has been stable for ${durationText(QUIET_AFTER_FLAPS_MS)}.`
 
 function isAlertFlapping(context: AlertContext, { resolvedAt = [] }: AlertRecord): boolean {
   return resolvedAt.filter((at) => context.sinceMs(at) < FLAPS_WITHIN_MS).length >= FLAP_THRESHOLD
@@ -219,7 +219,7 @@ function put(context: AlertContext, record: AlertRecord): void {
 }
 
 function whyEnded(context: AlertContext, { name, alert }: RegisteredCondition, { subject }: AlertRecord): string {
-  if (isDisabled(context, name)) return 'This alert is disabled now.'
+  if (isDisabled(context, name)) return 'This alert has been disabled.'
   const host = alert.about === 'host' ? context.host(subject) : undefined
   if (host !== undefined) return `${subject} is now ${takenOverAs(context.state, host)}.`
   if (name === 'KasaOutletHighPower') return `The limit of outlet ${subject} is no longer configured.`

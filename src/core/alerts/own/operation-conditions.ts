@@ -74,7 +74,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
       return `The watchdog turned off ${outletList(off)} and has been trying to restore power${since}: ${why} The watchdog keeps trying. Turn it on by hand.`
     },
     end(context, subject) {
-      if (subject.startsWith(ORPHAN)) return 'The watchdog no longer knows of any outlet that must be turned on.'
+      if (subject.startsWith(ORPHAN)) return 'No outlet is waiting to be turned on any more.'
       const operation = context.operationFor(subject)
       if (operation?.kind === 'off') return `${nameOf(subject)} now stays off on request: ${operation.reason}.`
       return endMessageOf(context, subject) ?? `Every outlet of ${nameOf(subject)} is verified on.`

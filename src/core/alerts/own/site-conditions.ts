@@ -45,9 +45,9 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
       if (isolatedSince !== undefined) return 'holds'
       return referencesAnswer === true ? 'over' : 'unsure'
     },
-    summary: () => 'The watchdog is isolated: no reference target answers',
-    why: () => 'The problem may be the watchdog’s own network: no host is power-cycled meanwhile.',
-    end: () => 'Reference targets answer again.',
+    summary: () => 'The watchdog is isolated: none of its reference targets is reachable',
+    why: () => 'The problem may be the watchdog’s own network, so no host is power-cycled until it is resolved.',
+    end: () => 'The reference targets are reachable again.',
   },
   WatchdogStateStore: {
     isTouched: roundChanged,
@@ -80,7 +80,10 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
     },
     end: (_context, probe) => `The probe ${probe} works again.`,
   },
-  WatchdogConfigurationRefused: raisedCondition('A new configuration was refused', 'A configuration has taken effect.'),
+  WatchdogConfigurationRefused: raisedCondition(
+    'A new configuration was refused',
+    'A valid configuration has been loaded.',
+  ),
   WatchdogHttpUnavailable: raisedCondition('The watchdog’s HTTP server is unavailable', 'The HTTP server is running.'),
 }
 
@@ -99,7 +102,7 @@ export const observedConditions: Record<ObservedName, Condition> = {
     'It is accepting messages again.',
   ),
   WatchdogDeadLetters: raisedCondition(
-    (channel) => `Messages for ${channel === '' ? 'a channel' : channel} reached nobody`,
+    (channel) => `Messages for ${channel === '' ? 'a channel' : channel} could not be delivered`,
     'No undelivered messages are left.',
   ),
   ProxmoxGuestHung: raisedCondition((subject, description) => {
@@ -114,10 +117,13 @@ export const observedConditions: Record<ObservedName, Condition> = {
   WatchdogEtcdUnavailable: raisedCondition((name) => `The watchdog ${name} cannot use etcd`, 'etcd can be used again.'),
   WatchdogPairDegraded: raisedCondition('Not all watchdog instances are healthy', 'All instances are healthy.'),
   WatchdogPairFlapping: raisedCondition(
-    'The leadership keeps changing between the watchdogs',
-    'The leadership is stable again.',
+    'The leader role keeps switching between the watchdog instances',
+    'The leader is stable again.',
   ),
-  WatchdogPairMismatch: raisedCondition('The watchdog instances differ', 'The instances agree again.'),
+  WatchdogPairMismatch: raisedCondition(
+    'The watchdog instances have conflicting configurations, versions or names',
+    'The watchdog instances are consistent again.',
+  ),
   WatchdogNodeLeftDisarmed: raisedCondition(
     (node) => `The watchdog of ${node} is still disarmed`,
     'It is armed again.',

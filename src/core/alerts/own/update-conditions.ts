@@ -26,6 +26,6 @@ function whilePaused(summary: string, holds: (run: UpdateRun) => boolean): Condi
       return `${run?.paused?.sentence}${meanwhile} Continue with proxmox-watchdog updates resume, or end it with proxmox-watchdog updates abort.`
     },
     end: ({ state }) =>
-      liveRun(state) === undefined ? 'The update has ended.' : 'The update is no longer waiting at this point.',
+      liveRun(state) === undefined ? 'The update has ended.' : 'The state of the rolling update has changed.',
   }
 }

@@ -45,7 +45,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     why: ({ state }, ups) => `It powers ${hostsPoweredBy(state, ups)}.${describeBatteryLeft(state, ups)}`,
     end({ state }, ups) {
       const isSaid = state.upsNow[ups]?.heard?.status.includes('OL') === true
-      return isSaid ? `UPS ${ups} is on mains again.` : `UPS ${ups} is not on battery any more.`
+      return isSaid ? `UPS ${ups} is on mains again.` : `UPS ${ups} is no longer on battery.`
     },
   },
   UpsLowBattery: {
@@ -53,7 +53,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     judge: forUps(({ state }, { name }) => (state.upsUnits[name]?.low === true ? 'holds' : 'over')),
     summary: (_context, ups) => `The battery of UPS ${ups} is low`,
     why: ({ state }, ups) => `It powers ${hostsPoweredBy(state, ups)}.${describeBatteryLeft(state, ups)}`,
-    end: (_context, ups) => `The battery of UPS ${ups} is not low any more.`,
+    end: (_context, ups) => `The battery of UPS ${ups} is no longer low.`,
   },
   UpsNotHeard: {
     isTouched: upsChanged,
@@ -87,7 +87,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     'It no longer reports a worn battery.',
   ),
   UpsOverload: upsProblemCondition('overload', 'is overloaded', 'It is no longer overloaded.'),
-  UpsBypass: upsProblemCondition('bypass', 'is on bypass and gives no protection', 'It is not on bypass any more.'),
+  UpsBypass: upsProblemCondition('bypass', 'is on bypass and gives no protection', 'It is no longer on bypass.'),
   UpsOff: upsProblemCondition('off', 'reports that it is off', 'It no longer reports that it is off.'),
   UpsAlarm: upsProblemCondition('alarm', 'reports an alarm', 'Its alarm has cleared.'),
   UpsTestFailed: upsProblemCondition(
@@ -113,7 +113,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
       state.policy.ups === undefined ? 'ended' : seriousPlanRisks(state).length > 0 ? 'holds' : 'over',
     summary: () => 'The power failure plan cannot be carried out as configured',
     why: ({ state }) => seriousPlanRisks(state).join(' '),
-    end: () => 'Nothing blocks the plan any more.',
+    end: () => 'The power failure plan can be carried out again.',
   },
   PowerNodeNotOff: {
     isTouched: outagesChanged,
@@ -121,7 +121,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     summary: (_context, host) => `${host} did not shut down in time`,
     why: (context, host) =>
       lastEventMessage(context, 'power-node-not-off', host) ??
-      `The shutdown is retried while the battery lasts; the plan goes on without it.`,
+      `The shutdown is retried while the battery lasts, and the rest of the power failure plan continues.`,
     end: (context, host) =>
       lastEventMessage(context, 'power-node-off', host) ?? `The plan no longer waits for ${host}.`,
   },
@@ -140,7 +140,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     judge: forOutageHost(({ toldLate, step }) => (toldLate === true && step === 'starting' ? 'holds' : 'over')),
     summary: (_context, host) => `${host} has not come back after the power failure`,
     why: (context, host) =>
-      lastEventMessage(context, 'power-node-not-back', host) ?? 'All ways to start it were tried. Start it by hand.',
+      lastEventMessage(context, 'power-node-not-back', host) ?? 'Every start method was tried. Start it by hand.',
     end: (context, host) =>
       lastEventMessage(context, 'power-node-back', host) ?? `Normal recovery now takes over for ${host}.`,
   },
@@ -210,7 +210,7 @@ function describeBatteryLeft(state: State, unit: string): string {
     ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} % charge`]),
     ...(runtimeMs === undefined ? [] : [`${durationText(runtimeMs)} of estimated runtime`]),
   ]
-  return parts.length === 0 ? '' : ` Left: ${list(parts)}.`
+  return parts.length === 0 ? '' : ` The battery has ${list(parts)} left.`
 }
 
 function lastEventMessage({ draft }: AlertContext, code: EventCode, host?: string): string | undefined {

@@ -51,10 +51,10 @@ describe('a matcher', () => {
     ['', "'' is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
     ['=pve1', "'=pve1' is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
     ['a b=c', "'a b=c' is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
-    ['host="pve1', `'host="pve1' has a quote that is not closed, or text after one.`],
-    ['host="pve1" x', `'host="pve1" x' has a quote that is not closed, or text after one.`],
-    ['host=pv"e', `'host=pv"e' has a quote that is not closed, or text after one.`],
-    ['host=~(', "'host=~(' has a regular expression that cannot be read: (."],
+    ['host="pve1', `'host="pve1' has an unclosed quote, or text after the closing quote.`],
+    ['host="pve1" x', `'host="pve1" x' has an unclosed quote, or text after the closing quote.`],
+    ['host=pv"e', `'host=pv"e' has an unclosed quote, or text after the closing quote.`],
+    ['host=~(', "'host=~(' has an invalid regular expression: (."],
   ])('the invalid matcher %s is rejected with a reason', (text, sentence) => {
     expect(parseMatcher(text)).toEqual({ ok: false, sentence })
   })

@@ -28,11 +28,11 @@ export function parseMatcher(text: string): ParsedMatcher {
   }
   const [, label = '', op = '=', raw = ''] = form
   const value = unquoted(raw)
-  if (value === undefined) return refused(text, 'has a quote that is not closed, or text after one')
+  if (value === undefined) return refused(text, 'has an unclosed quote, or text after the closing quote')
   const matcher = { label, op: op as Matcher['op'], value }
   if (op === '=' || op === '!=') return { ok: true, matcher }
   const pattern = patternOf(value)
-  if (pattern === undefined) return refused(text, `has a regular expression that cannot be read: ${value}`)
+  if (pattern === undefined) return refused(text, `has an invalid regular expression: ${value}`)
   return { ok: true, matcher: { ...matcher, pattern } }
 }
 

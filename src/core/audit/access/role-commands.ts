@@ -31,7 +31,7 @@ export function roleCommands(request: RoleRequest): readonly string[] {
   const who = `--users ${user}${token === undefined ? '' : ` --tokens '${user}!${token}'`}`
   return [
     `# For: ${request.features.map((feature) => `${feature} (${FEATURES[feature].means})`).join('; ')}.`,
-    `# Run as root on one node of the cluster, with Proxmox VE ${major}. Running it again updates what exists.`,
+    `# Run as root on one node of the cluster, with Proxmox VE ${major}. It is safe to run again.`,
     '',
     ...roles.flatMap(({ name, privileges, why }) => {
       const role = `${name} --privs "${privileges.join(',')}"`
@@ -40,7 +40,11 @@ export function roleCommands(request: RoleRequest): readonly string[] {
     '',
     ...userCommands(request),
     '',
-    ...(token === undefined ? [] : ['# Both need each role: a token never has more than its user.']),
+    ...(token === undefined
+      ? []
+      : [
+          '# Grant each role to both the user and the token, because a token is limited to the privileges of its user.',
+        ]),
     ...roles.map(
       ({ name, path, propagate }) => `pveum acl modify ${path} ${who} --roles ${name} --propagate ${propagate ? 1 : 0}`,
     ),
@@ -92,7 +96,7 @@ const BRANCHES = [
   [
     'Storages',
     '/storage',
-    'To run replication at once. Before Proxmox VE 9 this privilege also allows removing storages. Without it, replication waits for its schedule.',
+    'Allows starting replication immediately. Before Proxmox VE 9 this privilege also allows removing storages. Without it, replication waits for its schedule.',
   ],
 ] as const
 

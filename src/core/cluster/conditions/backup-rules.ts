@@ -52,7 +52,7 @@ const backupFailed: Rule = {
   },
   over(subject, context) {
     if (subject.includes('/')) return guestBackupOutcome(subject, context)
-    return nodeOutcome(({ name }) => `No backup job on ${name} is failing any more.`)(subject, context)
+    return nodeOutcome(({ name }) => `The backup jobs on ${name} are no longer failing.`)(subject, context)
   },
 }
 

@@ -30,7 +30,7 @@ const guestDown: Rule = {
   },
   over: guestOutcome((name, guest) => {
     if (guest.running === true) return `${name} is running again.`
-    if (isSilenced(guest)) return `A tag now silences the alerts for ${name}.`
+    if (isSilenced(guest)) return `Alerts are now silenced by a tag for ${name}.`
     return isHibernated(guest) ? `${name} is hibernated.` : `${name} is no longer expected to run.`
   }),
 }

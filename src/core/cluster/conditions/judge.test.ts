@@ -186,7 +186,7 @@ describe('resolution', () => {
     [
       'PveGuestDown',
       'home/qemu/100',
-      'A tag now silences the alerts for g100 (qemu/100).',
+      'Alerts are now silenced by a tag for g100 (qemu/100).',
       stoppedWith({ tags: ['no-alert'] }),
     ],
     ['PveGuestDown', 'home/qemu/100', 'g100 (qemu/100) is hibernated.', stoppedWith({ lock: 'suspended' })],

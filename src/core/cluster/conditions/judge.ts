@@ -106,7 +106,7 @@ function findingsOf(
     ...(held.labels && { labels: held.labels }),
   }
   const isNext = open !== undefined && held.episode !== undefined && before !== undefined && before !== held.episode
-  return isNext ? [{ name, subject, holds: false, sentence: 'It happened again.' }, holds] : [holds]
+  return isNext ? [{ name, subject, holds: false, sentence: 'The problem occurred again.' }, holds] : [holds]
 }
 
 function subjectOf(cluster: string, within: string): string {

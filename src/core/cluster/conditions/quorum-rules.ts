@@ -139,7 +139,7 @@ function qdeviceAwayOnPurpose({ model, stops, clues }: RuleContext): string | un
   const { node, value } = model.qdevice
   if (hasJustBooted(model, node)) return `${node} has just booted.`
   const isInHands = value.words === DAEMON_STOPPED && clues.inHands?.includes(node) === true
-  return stops[node] !== undefined || isInHands ? `${node} is being shut down or worked on.` : undefined
+  return stops[node] !== undefined || isInHands ? `${node} is shutting down or in maintenance.` : undefined
 }
 
 /** Strips the time of the last poll from the QDevice status, because it changes constantly. */

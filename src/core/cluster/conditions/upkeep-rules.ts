@@ -33,7 +33,7 @@ const rebootRequired: Rule = {
         : undefined,
     ),
   isKnown: isFieldFresh('updates'),
-  over: nodeOutcome(({ name }) => `${name} runs its newest kernel.`),
+  over: nodeOutcome(({ name }) => `${name} is running the newest installed kernel.`),
 }
 
 const updatesPending: Rule = {
@@ -70,7 +70,7 @@ const timeSkew: Rule = {
     const node = nodeOf(model, subject)
     return node === undefined ? model.trusted : node.clockOffsetS !== undefined
   },
-  over: nodeOutcome(({ name }) => `The clock of ${name} agrees with the others.`),
+  over: nodeOutcome(({ name }) => `The clock of ${name} is back in sync with the other nodes.`),
 }
 
 export function median(numbers: readonly number[]): number {
