@@ -17,7 +17,7 @@ describe('an alert', () => {
     expect(bench.story('HostDown')).toEqual([
       'fired: HostDown fires',
       'sent: Delivered by chat.',
-      'resolved: It is over after 1 min.',
+      'resolved: The alert resolved after 1 min.',
       'sent: Delivered by chat.',
     ])
     await bench.stop()

@@ -198,7 +198,7 @@ describe('a message', () => {
     expect(bench.channel('chat').taken[0]).toMatchObject({
       status: 'resolved',
       late: expect.stringMatching(/^Delivered 2 h \d+ min late: it fails \(unreachable\)\.$/),
-      alerts: [{ event: 'resolved', timeline: [{ sentence: 'It was warning and is critical now.' }] }],
+      alerts: [{ event: 'resolved', timeline: [{ sentence: 'The severity changed from warning to critical.' }] }],
     })
     const states = bench.path.deliveries({ limit: 9 }).map(({ state }) => state)
     expect(states.sort()).toEqual(['delivered', 'merged', 'merged'])

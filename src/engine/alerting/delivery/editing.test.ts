@@ -88,7 +88,7 @@ describe('a channel that can edit', () => {
       'Its power is cut.',
       'Its power is back.',
       'anna acknowledged it.',
-      'It was critical and is warning now.',
+      'The severity changed from critical to warning.',
     ])
     await bench.stop()
   })

@@ -97,11 +97,13 @@ describe('two watchdogs that monitor each other', () => {
   test('an unhealthy watchdog is reported by the other, which stays healthy', async () => {
     const { clock, a, b } = pair()
     await clock.pass(10 * MINUTE)
-    a.proof = { well: false, early: false, reasons: ['A critical alert has reached nobody for 11 min.'] }
+    a.proof = { well: false, early: false, reasons: ['A critical alert has remained undelivered for 11 min.'] }
     a.out.healthMayHaveChanged()
     await clock.pass(1_000)
     expect(b.received()).toEqual(['firing HeartbeatIll a'])
-    expect(b.emitted[0]?.annotations.description).toBe('a reports: A critical alert has reached nobody for 11 min.')
+    expect(b.emitted[0]?.annotations.description).toBe(
+      'a reports: A critical alert has remained undelivered for 11 min.',
+    )
     await clock.pass(60 * MINUTE)
     a.proof = HEALTHY
     a.out.healthMayHaveChanged()
