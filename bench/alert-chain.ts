@@ -16,8 +16,8 @@ const ARRIVAL_TIMEOUT_MS = 60_000
 type AlertReceiver = { readonly name: string; readonly post: (alerts: readonly object[]) => Promise<void> }
 
 /**
- * Compares the delivery times of the watchdog, which stores each alert first, and Alertmanager, which keeps alerts in
- * memory.
+ * Compares the delivery times of the watchdog, which writes each alert to disk first, and Alertmanager, which keeps
+ * alerts in memory.
  */
 export const alertChain: BenchModule = async () => {
   const missing = alertmanagerMissing()

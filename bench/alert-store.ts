@@ -12,7 +12,10 @@ import { atMost, type BenchModule, type BenchRow } from './row.ts'
 const OUTBOX = 100_000
 const MAX_START_MS = 1_000
 const TURNS = 500
-/** Finding and postponing the most urgent of 100,000 deliveries may take this many times as long as with 2,000. */
+/**
+ * Finding and postponing the most urgent delivery may be at most this many times slower with 100,000 queued deliveries
+ * than with 2,000.
+ */
 const MAX_TURN_RATIO = 3
 const CHANNELS = ['discord', 'ntfy', 'email'] as const
 

@@ -1,14 +1,15 @@
 import { atMost, type BenchRow } from './row.ts'
 
-/** The CPU time of the workload on the machine for which the limits were set. */
+/** The CPU time of the calibration workload on the reference machine, for which the benchmark limits were set. */
 const REFERENCE_MS = 10
 const ROWS = 10_000
-/** The runs are timed together, since the kernel counts CPU time in steps of some milliseconds. */
+/** The runs are timed together, because the kernel counts CPU time in steps of several milliseconds. */
 const RUNS = 10
 
 /**
- * Returns the row of a time that has no peer. `referenceLimitMs` is its limit on the reference machine, and grows in
- * proportion if the calibration workload is slower here. It never shrinks, because some times include fixed waits.
+ * Returns the result row for a timing that has no baseline of its own. `referenceLimitMs` is the limit on the reference
+ * machine. The limit is scaled up if this machine runs the calibration workload more slowly. It is never scaled down,
+ * because some timings include fixed waits.
  */
 export function calibrated(name: string, ms: number, referenceLimitMs: number, unit = 'ms'): BenchRow {
   const peer = Math.max(REFERENCE_MS, workloadMs())
@@ -22,7 +23,7 @@ function workloadMs(): number {
   return (user + system) / 1_000 / RUNS
 }
 
-/** Builds, serializes, parses and sorts rows, as the daemon does all day, but without any of its code. */
+/** Builds, serializes, parses and sorts objects. This resembles the daemon's typical work but uses none of its code. */
 function workload(): string[] {
   const rows = Array.from({ length: ROWS }, (_, index) => [`host${index}`, { index, probes: ['icmp', 'https'] }])
   return Object.keys(JSON.parse(JSON.stringify(Object.fromEntries(rows)))).sort()

@@ -14,8 +14,8 @@ const WARM_UP = 100
 const LIMIT_MS = 10
 
 /**
- * Measures complete HTTP scrapes over loopback. The cluster's views are new each time, so no cached result is reused.
- * The server and the client share this thread, so the CPU time covers both.
+ * Measures complete HTTP scrapes over loopback. The cluster data is replaced before each scrape, so no cached result is
+ * reused. The server and the client share this thread, so the CPU time covers both.
  */
 export const clusterScrapes: BenchModule = async () => {
   const cluster = new FakeCluster(largeViews(NODES, GUESTS))

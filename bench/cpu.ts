@@ -24,7 +24,10 @@ export async function cpuOf(act: () => Promise<unknown>): Promise<CpuSeconds> {
   return { own: after.own - before.own, children: after.children - before.children }
 }
 
-/** Returns the CPU time that this process spent on `act`, in milliseconds. It is finer than `cpuOf`, but omits children. */
+/**
+ * Returns the CPU time that this process spent on `act`, in milliseconds. It is more precise than reading /proc, but
+ * excludes child processes.
+ */
 export async function cpuMsOf(act: () => Promise<unknown>): Promise<number> {
   const before = process.cpuUsage()
   await act()

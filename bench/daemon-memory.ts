@@ -30,7 +30,7 @@ export const daemonMemory: BenchModule = async () => {
     writeFileSync(file, configuration(directory, Number(line.toString())))
     const path = `${dirname(fping.path)}${delimiter}${process.env.PATH ?? ''}`
     const run = [builtProgram(), 'run', '--config', file]
-    // A first run fills the compile cache, which every later start benefits from.
+    // A warm-up run fills Node's compile cache, so that the measured runs resemble a normal start.
     await memoryOf(run, directory, path, 4_000)
     const { peakMb: idle } = await memoryOf([builtProgram(), 'health'], directory, path, 0)
     const { peakMb, residentMb } = await memoryOf(run, directory, path, (ROUNDS + 0.5) * INTERVAL_S * 1000)

@@ -1,5 +1,5 @@
-// `npm run bench` prints each measurement beside its peer, and exits with 1 if a limit is missed.
-// `npm run bench -- probing` runs only the parts named. docs/benchmarks.md describes them.
+// `npm run bench` prints each measurement next to its baseline, and exits with 1 if a limit is exceeded. `npm run bench
+// -- probing` runs only the named benchmarks. docs/benchmarks.md describes them.
 import { delimiter, dirname } from 'node:path'
 import { installPeers } from '../scripts/peers.ts'
 import { peer } from '../test/peers/find-peer.ts'
@@ -47,7 +47,7 @@ const MODULES: Record<string, BenchModule> = {
 /** These benchmarks run only if they are named on the command line. */
 const LONG: ReadonlySet<string> = new Set(['proxmox-memory'])
 
-/** These mostly wait, and measure only other processes, so they run at the same time. */
+/** These benchmarks are mostly idle and measure only other processes, so they can run concurrently. */
 const WAITING: ReadonlySet<string> = new Set(['daemon-memory', 'pair', 'page-load'])
 
 const wanted = process.argv.slice(2)

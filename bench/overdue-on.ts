@@ -13,8 +13,9 @@ const HOLD_MS = 1_000
 const NODE = fileURLToPath(new URL('../bin/node', import.meta.url))
 
 /**
- * Measures the time from process start until an overdue outlet is on. The watchdog is killed while the outlet is off,
- * and restarted after the hold time. The baseline is the startup time of an empty Node process.
+ * Measures how long a restarted watchdog takes to turn on an outlet whose power-on is overdue. The watchdog is killed
+ * while the outlet is off, and restarted after the off time has elapsed. The baseline is the startup time of an empty
+ * Node process.
  */
 export async function overdueOn(): Promise<readonly BenchRow[]> {
   const took: number[] = []

@@ -24,8 +24,8 @@ const BASE = `http://127.0.0.1:${PORT}`
 const NAME = `CPU of the daemon, ${HOSTS.toLocaleString('en')} hosts and ${PAGES} open pages, no late round (peer: no page)`
 
 /**
- * Measures the daemon's CPU use with many open pages. It runs soon after startup, when each round extends every history
- * bar and therefore sends every host to every page.
+ * Measures the daemon's CPU use while many browsers have the status page open. It runs soon after startup, which is the
+ * worst case: each probe round changes the history of every host, so every host is sent to every browser.
  */
 export const pageLoad: BenchModule = async () => {
   const fping = peer('fping')

@@ -97,7 +97,8 @@ async function timeToRender(
   part: keyof typeof PARTS,
   maxMs?: number,
 ): Promise<BenchRow> {
-  // A clone bundles the page on the first request, which should not be measured.
+  // When run from a Git checkout, the daemon bundles the page on the first request. This request keeps that out of the
+  // measurement.
   await fetch(site.url)
   const times: number[] = []
   for (let run = 0; run < LOADS; run += 1) {
@@ -175,8 +176,8 @@ async function growth(browser: Browser, site: PageSite): Promise<BenchRow[]> {
 }
 
 /**
- * Sends updates from within the page and verifies that each is rendered. Each changes every host, the alert and the
- * events.
+ * Dispatches updates inside the browser and verifies that each one is rendered. Every update changes all hosts, the
+ * alert and the event list.
  */
 async function feed({ overview, from, to }: { overview: Overview; from: number; to: number }): Promise<void> {
   for (let n = from; n < to; n += 1) {

@@ -14,7 +14,7 @@ import { atMost, type BenchModule, type BenchRow, unlimited } from './row.ts'
 const LEASE_MS = 15_000
 const MAX_FAILOVER_LEASES = 2
 const SETTLE_MS = 10_000
-/** This is one round at the default interval. */
+/** The idle measurement lasts for one probe round at the default interval. */
 const IDLE_MS = 30_000
 const OUTLETS = [0, 1, 2, 3]
 

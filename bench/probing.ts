@@ -18,7 +18,7 @@ import { atMost, type BenchRow, type BenchSkip, within } from './row.ts'
 const ICMP_TARGETS = 10_000
 const HTTPS_TARGETS = 1_000
 const HTTPS_BATCH = 200
-/** The count is odd, so that one pair is the median. */
+/** The number of measurement pairs is odd, so that there is a single median. */
 const HTTPS_PAIRS = 9
 const ROUND_MS = 30_000
 const MAX_ICMP_RATIO = 1.5
@@ -68,7 +68,7 @@ async function httpsCpu(port: number): Promise<BenchRow> {
     ours: (await cpuMsOf(() => expectAllAlive(probe, targets))) / HTTPS_BATCH,
     peer: (await cpuMsOf(() => bareConnects(port, HTTPS_BATCH))) / HTTPS_BATCH,
   })
-  // The first pair pays for compiling the code.
+  // The first measurement is a warm-up, so that JIT compilation is not measured.
   await pair()
   const pairs: Pair[] = []
   while (pairs.length < HTTPS_PAIRS) pairs.push(await pair())
@@ -96,8 +96,8 @@ async function bareConnects(port: number, count: number): Promise<void> {
 }
 
 /**
- * Measures memory with the settings of a small daemon. Without them, the young generation grows to 48 MB while hardly
- * used, and the type stripper alone holds 20 MB for lack of a compile cache.
+ * Measures memory with a small young generation and a compile cache, like the daemon uses. Otherwise V8's young
+ * generation grows to 48 MB while hardly used, and Node's TypeScript stripper takes another 20 MB.
  */
 function memory(port: number): BenchRow {
   const program = fileURLToPath(new URL('./probing-memory.ts', import.meta.url))

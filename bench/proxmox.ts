@@ -12,7 +12,7 @@ import { cpuSeconds } from './cpu.ts'
 import { type BenchRow, within } from './row.ts'
 
 const POLL_MS = 15_000
-/** At this speed a poll interval takes a quarter of a second, and all intervals keep their proportions. */
+/** The clock runs this many times faster than real time, so a poll interval takes a quarter of a second. */
 const PACE = 60
 const WARM_UP_POLLS = 40
 const POLLS = 40
@@ -28,7 +28,7 @@ const MAX_CPU_MS = 0.02 * POLL_MS
 const MAX_AGE_POLLS = 2
 /** The limit for the growth of the heap. Only `proxmox-memory` polls often enough to find a small leak. */
 const MAX_GROWTH_MB = 1
-/** The long memory benchmark runs as fast as two cores can keep up. */
+/** The clock speedup for the long memory benchmark, which is the most that two cores can sustain. */
 const LONG_PACE = 150
 const LONG_POLLS = 10_000
 const SAMPLE_EVERY_POLLS = 250
@@ -93,7 +93,7 @@ async function watching<T>(
     },
     { clock, random: Math.random },
   )
-  // The views are rebuilt after each change, as they are for the daemon's subscribers.
+  // The cluster views are rebuilt after each change, as they are in the real daemon.
   watch.subscribe(() => watch.views())
   try {
     return await measure(watch, clock, server)

@@ -23,7 +23,7 @@ export function unlimited(figures: Figures): BenchRow {
   return { ...figures, ratio: figures.ours / figures.peer, limit: 'none', ok: true }
 }
 
-/** Returns a row whose limit is a multiple of its peer. */
+/** Returns a result row that passes if the measurement is at most `times` the baseline. */
 export function atMost(times: number, figures: Figures): BenchRow {
   return { ...unlimited(figures), limit: `<= ${times} x`, ok: figures.ours <= times * figures.peer }
 }
@@ -32,7 +32,10 @@ export function atLeast(times: number, figures: Figures): BenchRow {
   return { ...unlimited(figures), limit: `>= ${times} x`, ok: figures.ours >= times * figures.peer }
 }
 
-/** Returns the row of a size or a count. Its limit is absolute, since it does not depend on the speed of the machine. */
+/**
+ * Returns a result row with an absolute limit. It is meant for sizes and counts, which do not depend on the speed of
+ * the machine.
+ */
 export function within(max: number, { peer = max, ...figures }: Omit<Figures, 'peer'> & { peer?: number }): BenchRow {
   return { ...unlimited({ ...figures, peer }), limit: `${max} ${figures.unit}`, ok: figures.ours <= max }
 }

@@ -13,7 +13,8 @@ const COMMITS = 500
 const ROUNDS = 5
 const EVENTS = 200_000
 /**
- * Engine commits (a power operation, a host and an event) must reach this fraction of the rate of single-row inserts.
+ * A typical commit (a power operation, a host and an event) must reach at least this fraction of the rate of plain
+ * single-row inserts.
  */
 const MIN_RATE_RATIO = 0.4
 const MAX_OPEN_MS = 500
@@ -90,8 +91,8 @@ export function benchStore(): BenchRow[] {
 }
 
 /**
- * Measures opening the store. This includes an integrity check of every page, which delays an overdue ON after a
- * restart.
+ * Measures opening the store. This includes an integrity check of every database page, which delays an overdue power-on
+ * after a restart.
  */
 function openingRow(directory: string): BenchRow {
   const started = performance.now()

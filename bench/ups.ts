@@ -33,7 +33,7 @@ async function reaction(): Promise<readonly BenchRow[]> {
   const site = await LabSite.open({ spec })
   const { upsd } = site.lab.state()
   const units = [{ name: 'ups', server: upsd?.address, port: upsd?.port }]
-  // The long debounce keeps the watchdog from acting on these short failures.
+  // The long debounce time keeps the watchdog from reacting to the short power failures in this benchmark.
   site.configure((configuration) => ({ ...configuration, ups: { units, debounce: '10m' } }))
   const running = await InProcess.start(site, new SystemClock())
   try {

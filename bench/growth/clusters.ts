@@ -25,7 +25,7 @@ const ON_BATTERY_MS = 4 * 60_000
 
 const viewsAt = memoizeBySize((guests) => largeViews(NODES, guests))
 
-/** Creates a cluster with fresh views, so that no cached evaluation is reused. */
+/** Creates a cluster from a fresh copy of the test data, so that no cached result is reused. */
 const clusterAt = (guests: number) => new FakeCluster(structuredClone(viewsAt(guests)))
 
 function daemonAt(guests: number): FakeDaemon {

@@ -22,7 +22,9 @@ export const growingFiles: BenchModule = async () => [
   await measureGrowth({ name: 'why --journal', of: 'lines', usual: 20_000, prepare: why }),
 ]
 
-/** All breadcrumbs are read and sorted before the first is acted on. The others follow at a fixed rate. */
+/**
+ * Prepares a startup with `count` breadcrumb files. The daemon reads and sorts all of them before it acts on the first.
+ */
 function start(count: number): Work {
   const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))
   mkdirSync(join(directory, 'breadcrumbs'))

@@ -2,12 +2,12 @@ import { collectGarbage } from '../collect.ts'
 import { medianPair, type Pair } from '../median.ts'
 import { atMost, type BenchRow } from '../row.ts'
 
-/** Ten times the input may take this many times as long. Quadratic growth would give a hundred. */
+/** The maximum slowdown allowed for a tenfold larger input. Quadratic growth would cause a slowdown of 100. */
 const MAX_GROWTH = 15
 const SCALE_FACTOR = 10
-/** Pairs are measured for this long, preparation included. */
+/** The time to spend on measuring one benchmark, including its setup. */
 const BUDGET_MS = 1_500
-/** A miss may be noise, so it is only reported after this many pairs. */
+/** An exceeded limit may be due to noise, so it is reported only after this many pairs of measurements. */
 const PAIRS_BEFORE_FAILURE = 5
 /**
  * Work that is faster than this is repeated within one measurement, so that a single garbage collection does not
@@ -29,13 +29,13 @@ export type ScalingBenchmark = {
 export type Work = { readonly run: () => unknown; readonly close?: () => unknown }
 
 /**
- * Compares the time for a site of ten times the usual size with that for a usual one. It uses the CPU time of this
- * thread, which also runs the rounds. One large site alternates with ten usual ones, each with its own data, so that
- * memory and garbage are equal and only the growth of the work remains. The pair with the median ratio counts, because
- * the speed of a shared machine varies by a third within seconds and only consecutive runs are comparable.
+ * Compares the cost at ten times the usual size with the cost at the usual size, in CPU time of this thread. It
+ * alternates one large run with ten normal runs, each with its own data, so that both sides allocate the same amount of
+ * memory. The pair with the median ratio is reported, because the speed of a shared machine varies by a third within
+ * seconds and only consecutive runs are comparable.
  */
 export async function measureGrowth({ name, of, usual, prepare }: ScalingBenchmark): Promise<BenchRow> {
-  // The first run pays for compiling the code.
+  // The first run is a warm-up, so that JIT compilation is not measured.
   await measureBatch(prepare, usual, 1)
   const count = (await measureBatch(prepare, usual, 1)) * SCALE_FACTOR < MIN_MS ? REPEATS : 1
   const title = `${name}, ${(usual * SCALE_FACTOR).toLocaleString('en')} ${of} (peer: ${usual.toLocaleString('en')})`
@@ -52,7 +52,7 @@ export async function measureGrowth({ name, of, usual, prepare }: ScalingBenchma
 
 /**
  * The objects of the last run are kept alive through the next garbage collection. Otherwise V8 would free their hidden
- * classes and compiled code, and one side of a pair would pay for compiling it again.
+ * classes and compiled code, and the next measurement would include recompiling it.
  */
 const lastRun: { works?: readonly Work[] } = {}
 

@@ -16,7 +16,7 @@ import { measureGrowth, memoizeBySize, type ScalingBenchmark } from './grown.ts'
 import { configurationOf, LargeSite, LargeSiteDaemon, textOf } from './site.ts'
 
 const HOSTS = { of: 'hosts', usual: 500 }
-/** This many rounds are enough to mark each host as down and to evaluate its guards a few times. */
+/** This many failed probe rounds are enough to mark each host as down and to run its safety checks a few times. */
 const FAILED_ROUNDS = 5
 const CANVAS = { paint: painter(false), columns: 100 }
 

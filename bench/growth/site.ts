@@ -67,7 +67,8 @@ const NO_DISK: Journal = { load: () => EMPTY_SNAPSHOT, commit: () => ({ ok: true
 const atMs = (monoMs: number): At => ({ wallMs: 1_700_000_000_000 + monoMs, bootId: 'boot', monoMs })
 
 /**
- * Runs the daemon's probe rounds without a network. Each probe returns immediately, and the reference always responds.
+ * Runs the daemon's probe rounds without a network. Each probe returns immediately, and the reference target always
+ * responds.
  */
 class InstantProbing {
   readonly #rounds: ProbeRounds
@@ -100,7 +101,10 @@ class InstantProbing {
   }
 }
 
-/** Feeds rounds and device checks of a large site to the core, and keeps the resulting state. */
+/**
+ * Simulates a large site by passing probe results and device readings to the decision logic and keeping the resulting
+ * state.
+ */
 export class LargeSite {
   readonly #probing: InstantProbing
   #memory: StateKeeper
@@ -153,7 +157,10 @@ export class LargeSite {
     this.take({ kind: 'started', breadcrumbs: [] })
   }
 
-  /** Reports all devices in one input, as the daemon does in its first minute when decisions are slow. */
+  /**
+   * Reports the readings of all power devices in one batch, as the daemon does in its first minute if processing is
+   * slow.
+   */
   lookAtDevices(): void {
     const looks = this.policy.devices.map(({ name: device, outlets }): DevicePoll => {
       const readings = Object.fromEntries(
@@ -172,7 +179,7 @@ export class LargeSite {
   }
 }
 
-/** Exposes a large site to the API. */
+/** A fake daemon that serves the state of a large simulated site to the HTTP API. */
 export class LargeSiteDaemon extends FakeDaemon {
   constructor(site: LargeSite) {
     super(site.state)

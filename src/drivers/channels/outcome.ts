@@ -55,12 +55,14 @@ export async function withSecrets(send: () => Promise<SendOutcome>): Promise<Sen
   }
 }
 
-/** Makes a failure permanent if it advises the plain form and the plain form was already used. */
+/** Makes a failure permanent if it recommends a retry in plain text but the message was already sent as plain text. */
 export function finalIfPlain(refusal: Refused, plain: boolean): Refused {
   return plain && refusal.advice === 'plain' ? { ...refusal, advice: 'never' } : refusal
 }
 
-/** Turns a permanently rejected edit into the advice to send a new message, which the service may still accept. */
+/**
+ * If an edit was rejected permanently, recommends sending a new message instead, which the service may still accept.
+ */
 export function resendIfFinal<Outcome extends { readonly ok: true }>(
   outcome: Outcome | Refused,
   plain: boolean,

@@ -5,8 +5,8 @@ import type { SendOutcome } from '../../ports/notifier.ts'
 import { refused } from './outcome.ts'
 
 /**
- * One post of a message that is split into several. Each post holds whole alerts in order, so the number of alerts sent
- * determines where to resume, in both the plain and the rich form.
+ * One post of a message that is split into several posts. Each post holds whole alerts in order, so a retry can resume
+ * from the number of alerts already sent, with or without formatting.
  */
 export type Part<Body> = { readonly alerts: number; readonly body: Body }
 
@@ -19,7 +19,10 @@ export const NO_PROGRESS: Progress = { alerts: 0, ids: [] }
 export type PostResult = { readonly ok: true; readonly id: string; readonly restMs?: number } | Refusal
 export type Refusal = Extract<SendOutcome, { ok: false }>
 
-/** A rate limit up to this long is waited out during delivery. The outbox reschedules the message for a longer one. */
+/**
+ * The longest rate limit delay to wait for during a delivery. If the delay is longer, the message is rescheduled
+ * instead.
+ */
 const MAX_INLINE_WAIT_MS = 1_000
 
 export type SendOptions = {
@@ -31,8 +34,8 @@ export type SendOptions = {
 }
 
 /**
- * Sends the remaining posts sequentially and renders each one only when it is due. Returns the progress and the failure
- * that stopped it, if any.
+ * Sends the remaining posts one after another, rendering each just before it is sent. Returns the progress made and the
+ * failure, if any.
  */
 export async function sendParts<Body>(
   parts: Iterable<Part<Body>>,
@@ -113,7 +116,7 @@ export function sizePerAlert(alerts: number, { total, min, max }: Record<'total'
   return Math.max(min, Math.min(max, Math.floor(total / Math.max(1, alerts))))
 }
 
-/** Parses the output of `writeProgress`. Any other input means that nothing has been sent. */
+/** Parses the stored delivery progress. Missing or invalid input means that nothing has been sent yet. */
 export function readProgress(text: string | undefined): Progress {
   return parseProgress(parseJson(text ?? '')) ?? NO_PROGRESS
 }

@@ -45,7 +45,10 @@ export function parseYesNo(text: string): boolean | undefined {
   return YES.has(word) || (NO.has(word) ? false : undefined)
 }
 
-/** Returns the failure for an invalid short URL. The sentence must not quote any part of the URL. */
+/**
+ * Returns the failure for an invalid short URL. The error message must not quote any part of the URL, because it may
+ * contain secrets.
+ */
 export function invalidShortUrl(sentence: string): Failure {
   return { ok: false, sentence }
 }

@@ -21,11 +21,11 @@ export type TextPart = {
   readonly alerts: readonly MessageAlert[]
 }
 
-/** If the alerts do not fit in one post, they are shortened to fit in about this many. */
+/** If the alerts do not fit in one post, they are shortened to fit in about this many posts. */
 const TARGET_MESSAGES = 2
 /** An alert is never shortened below this size, so that its summary stays readable. */
 const MIN_ALERT_SIZE = 200
-/** A line is dropped rather than truncated below this size. */
+/** If truncating a line would leave less than this size, the line is dropped instead. */
 const MIN_LINE_SIZE = 20
 const GAP = '\n\n'
 

@@ -45,9 +45,9 @@ export const uptimeKumaDriver = {
 const MAX_MESSAGE_BYTES = 1_000
 
 /**
- * Sends heartbeats to an Uptime Kuma Push monitor (`server/routers/api-router.js`). `status` is up or down, `msg` is
- * the text for people, and `ping` is the duration of the previous request in milliseconds, which Kuma plots. Kuma
- * responds with `{"ok":true}`, or with 404 and `ok: false` if the token is unknown or the monitor is paused.
+ * Sends heartbeats to an Uptime Kuma Push monitor (`server/routers/api-router.js`). `status` is up or down, `msg` is a
+ * human-readable description, and `ping` is the duration of the previous request in milliseconds, which Kuma plots.
+ * Kuma responds with `{"ok":true}`, or with 404 and `ok: false` if the token is unknown or the monitor is paused.
  */
 class UptimeKuma implements HeartbeatSender {
   readonly name: string

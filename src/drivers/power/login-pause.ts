@@ -1,6 +1,9 @@
 import { hash } from 'node:crypto'
 
-/** The first few logins are not delayed, because a rejection may be a glitch and an ON may be waiting. */
+/**
+ * The first few logins are not delayed, because a rejection may be a glitch and an outlet may be waiting to be turned
+ * on.
+ */
 const MAX_QUICK_LOGINS = 3
 const FIRST_PAUSE_MS = 60_000
 const MAX_PAUSE_MS = 900_000

@@ -2,7 +2,10 @@ import { createSocket, type RemoteInfo } from 'node:dgram'
 import type { DeviceOutcome } from '../../ports/power-device.ts'
 import { failed } from './verified-device.ts'
 
-/** Datagrams can be lost, so the queries are sent at each of these fractions of the waiting time. */
+/**
+ * Datagrams can be lost, so the queries are sent three times. The send times are given as fractions of the search
+ * duration.
+ */
 const ROUNDS = [0, 1 / 6, 1 / 3]
 const MAX_FOUND = 1024
 

@@ -51,12 +51,13 @@ export type DeviceOptions = {
   /** Whether a reading lists all outlets. The default is true. */
   readonly listsAll?: boolean
   /**
-   * Whether a reading could use up the deadline for sending an OFF. If so, the OFF relies on the preceding `identify`.
+   * Whether reading the device is so slow that a power-off could miss its deadline. If so, the identity from the
+   * preceding `identify` is trusted instead.
    */
   readonly readsSlowly?: boolean
   /**
-   * Whether an agent does the switching. It must start before the deadline, and then runs until it times out or the
-   * host responds.
+   * Whether a slow external program does the switching. It only has to start before the deadline, and then runs until
+   * it times out or the host responds.
    */
   readonly switchesSlowly?: boolean
 }
@@ -88,7 +89,7 @@ export class VerifiedDevice implements PowerDevice {
   readonly #facts: DeviceOptions
   readonly #protocol: DeviceProtocol
   readonly #calls = new Set<AbortController>()
-  /** The device ID from the last `identify`, which the core has checked against its pin. */
+  /** The device ID from the last `identify`, which the caller has compared with the expected ID. */
   #deviceId: string | undefined
 
   constructor(facts: DeviceOptions, protocol: DeviceProtocol) {
@@ -162,7 +163,8 @@ export class VerifiedDevice implements PowerDevice {
   }
 
   /**
-   * Reads the device and retries once, because Wi-Fi occasionally drops a connection. Only the core retries commands.
+   * Reads the device and retries once, because Wi-Fi occasionally drops a connection. Switch commands are not retried
+   * here; the caller decides that.
    */
   async #readWithRetry(call: DeviceCall, outlet?: string): Promise<DeviceOutcome<DeviceIdentity>> {
     const seen = await this.#protocol.look(call, outlet)
@@ -198,13 +200,14 @@ export class VerifiedDevice implements PowerDevice {
   async #readBack({ outlet, state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<OutletReading>> {
     const endMs = performance.now() + this.#facts.timing.verifyWithin
     for (;;) {
-      // The last reading starts after the deadline, because behind a hub only that reading may be known to be fresh.
+      // One last reading is taken after the deadline, because a server such as upsd may return cached values until
+      // then.
       const isLast = performance.now() >= endMs
       const read = await this.#read(outlet, call)
       if (!read.ok) {
         return failed(read.error.code, `it acknowledged, but reading back failed: ${read.error.sentence}`, true)
       }
-      // The watts are omitted because a meter lags behind its relay.
+      // The power reading is omitted, because the meter lags behind the relay and would still show the old value.
       if (read.value.state === state) return { ok: true, value: { ...read.value, watts: undefined } }
       if (isLast) {
         return failed(
@@ -213,7 +216,7 @@ export class VerifiedDevice implements PowerDevice {
           true,
         )
       }
-      // If the signal aborts during the pause, the next reading reports it.
+      // If the call is cancelled during this pause, the next reading reports the cancellation.
       await sleep(READ_BACK_PAUSE_MS, undefined, { signal: call.signal }).catch(() => {})
     }
   }

@@ -21,8 +21,8 @@ export type HttpsSettings = z.output<typeof schema>
 
 /**
  * The HTTPS probe, which uses a raw TLS connection without an HTTP agent. A response with any status proves that
- * userland is alive. A certificate that does not match the pin only proves the kernel (see `exchange`). A CA file is
- * cached once it has been read successfully, so changing it requires a reload.
+ * userland is alive. A certificate that does not match the pinned one proves only that the kernel is alive. A CA file
+ * is cached once it has been read successfully, so changing it requires a reload.
  */
 export const https: ProbeDriver<HttpsSettings, ProbeDeps> = {
   kind: 'https',

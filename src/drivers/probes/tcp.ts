@@ -32,8 +32,8 @@ const schema = z
 export type TcpSettings = z.output<typeof schema>
 
 /**
- * The TCP probe. An accepted connection proves that the kernel is alive. Only the expected banner proves userland,
- * because the kernel still accepts connections when userland hangs.
+ * The TCP probe. An accepted connection proves that the kernel is alive. Only the expected banner proves that userland
+ * is alive too, because the kernel still accepts connections when userland hangs.
  */
 export const tcp: ProbeDriver<TcpSettings, ProbeDeps> = {
   kind: 'tcp',

@@ -27,8 +27,8 @@ export type HttpCall = {
 }
 
 /**
- * A request that got no usable response. `mayHaveArrived` is true if the request had already been sent. The sentence
- * never contains the URL, a header or the body, because any of them may hold a secret.
+ * A request that got no usable response. `mayHaveArrived` is true if the request had already been sent. The error
+ * message never contains the URL, a header or the body, because any of them may hold a secret.
  */
 export type HttpFailure = Failure<{
   code: 'unreachable' | 'timeout' | 'tls' | 'malformed-answer' | 'aborted'
@@ -98,7 +98,8 @@ function createRequest(call: HttpCall, url: URL, pin: Pin | undefined, onTcp: (s
 }
 
 /**
- * Creates the connection without an agent, because only a TCP socket can be reset and an agent hides the one under TLS.
+ * Creates the connection without an HTTP agent. Only a TCP socket can be reset, and an agent does not expose the TCP
+ * socket beneath a TLS connection.
  */
 function resettableConnection(url: URL, pin: Pin | undefined, onTcp: (socket: Socket) => void): RequestOptions {
   const host = url.hostname.replace(/^\[|\]$/g, '')

@@ -10,10 +10,10 @@ export type ExchangeOptions = {
   readonly signal?: AbortSignal
   /** A response with a longer body fails. The limit applies after `decode`. */
   readonly maxBytes: number
-  /** Keeps only the end of the body: whole chunks that hold at least this many bytes. */
+  /** If set, only the end of the body is kept: at least this many bytes, rounded up to whole chunks. */
   readonly keepBytes?: number
   readonly decode?: (incoming: IncomingMessage) => Readable
-  /** Each new connection is checked against this pin before anything is sent. */
+  /** The certificate policy against which each new connection is checked before anything is sent. */
   readonly pin?: Pin
   /** Called once the connection is established. Nothing is sent if it returns false. */
   readonly mayLeave?: () => boolean
@@ -37,10 +37,12 @@ export type ExchangeError = {
    * was cut off.
    */
   readonly cause: 'invalid' | 'connection' | 'untrusted' | 'late' | 'timeout' | 'aborted' | 'truncated' | 'too-large'
-  /** Node's error code, such as `ECONNRESET`, or the pin's sentence for `untrusted`. Otherwise it is empty. */
+  /** Node's error code, such as `ECONNRESET`, or the reason why the certificate was rejected. Otherwise it is empty. */
   readonly detail: string
   readonly sent: boolean
-  /** The server had closed a kept-alive connection, so the request may succeed on a new one. */
+  /**
+   * Whether the server had already closed the reused connection, in which case the request may succeed on a new one.
+   */
   readonly stale: boolean
   readonly wireBytes: number
 }
@@ -63,8 +65,8 @@ export function exchange(
     finished = true
     clearTimeout(timer)
     signal?.removeEventListener('abort', abort)
-    // This must not run within Node's own handler: a reset beneath TLS closes at once, Node 24 then frees its HTTP
-    // parser twice, and a later call crashes the process.
+    // The cleanup is deferred because it must not run inside Node's own event handler. Resetting the socket beneath TLS
+    // closes it immediately, Node 24 then frees its HTTP parser twice, and a later call crashes the process.
     queueMicrotask(() => {
       if (!end.ok && sent) options.onAbandon?.()
       // This leaves a kept-alive connection open if it has already returned to its agent.

@@ -48,7 +48,7 @@ function encodingsOf(secret: string): string[] {
     inJson,
     inXml,
     encodeURIComponent(secret.toWellFormed()),
-    // These two are Python's string representation and the quoting of its shlex.quote.
+    // The next two entries are the escaping used by Python's repr() and by its shlex.quote().
     secret.replaceAll('\\', '\\\\').replaceAll("'", "\\'"),
     secret.replaceAll("'", `'"'"'`),
     Buffer.from(secret).toString('base64'),

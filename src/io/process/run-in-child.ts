@@ -7,8 +7,9 @@ import type { Result } from '../../core/result.ts'
 export type SubprocessLimits = { readonly timeoutMs: number; readonly heapMib: number; readonly signal: AbortSignal }
 
 /**
- * Sends one request to a subprocess that calls `answerApart`, so that the work does not block probing and its memory is
- * freed afterwards. A failure's message has no subject, as in "took longer than 1 min".
+ * Sends one request to a new subprocess and returns its response, so that the work does not block probing and its
+ * memory is freed afterwards. Error messages omit the subject, as in "took longer than 1 min", so that the caller can
+ * prepend it.
  */
 export function runInSubprocess<Answer>(
   program: URL,
@@ -35,7 +36,7 @@ export function runInSubprocess<Answer>(
   })
 }
 
-/** Handles the request from `runInSubprocess` in the subprocess. */
+/** Runs in the subprocess and handles the request from the parent process. */
 export function serveParentRequest<Question>(answer: (question: Question) => unknown): void {
   try {
     setPriority(constants.priority.PRIORITY_BELOW_NORMAL)

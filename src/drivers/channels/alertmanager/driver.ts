@@ -71,7 +71,7 @@ export type AlertmanagerSettings = SettingsOf<typeof schema>
 export const alertmanagerDriver = {
   type: 'alertmanager',
   schema,
-  // Alertmanager has no rate limit. This limit only spreads out an alert storm.
+  // Alertmanager has no rate limit of its own, so this limit only smooths out bursts of alerts.
   rate: { burst: 100, refillMs: 100 },
   loops: true,
   schemes: ['alertmanager', 'alertmanagers'],

@@ -52,7 +52,7 @@ export class AlertmanagerNotifier implements Notifier {
       return outcome
     })
     await firstSuccess(calls)
-    // A drill or test waits for every server, so that it can report on each of them.
+    // For a drill or test message, the results of all servers are awaited so that each one can be reported.
     const isTry = message.kind === 'drill' || message.kind === 'test'
     const awaited = Promise.all(calls.filter((_, at) => isTry || readyBefore[at]))
     const ended = new AbortController()
@@ -142,16 +142,17 @@ const REAL_DEPENDENCIES: Dependencies = {
 
 const MAX_RESPONSE_BYTES = 4 * 1024 * 1024
 /**
- * The number of requests that may queue behind a slow one. Further ones count as missed and are sent after it responds.
+ * The number of requests that may queue behind a slow one. Further requests are counted as missed, and their alerts are
+ * pushed once the server responds again.
  */
 const MAX_WAITING = 2
 /** Smaller clock differences are ignored, because the `Date` header has whole seconds and responses take time. */
 const CLOCK_TOLERANCE_MS = 30_000
 
 /**
- * A client for one Alertmanager. Requests are sent sequentially, because the last push for an alert wins. Times are
- * converted to the server's clock, against which it compares an alert's end. Otherwise a Raspberry Pi that boots
- * without a network and runs hours behind would push alerts that have already ended.
+ * A client for one Alertmanager. Requests are sent sequentially, because the last push for an alert wins. Timestamps
+ * are adjusted to the server's clock, because the server uses it to decide whether an alert has ended. Otherwise a
+ * Raspberry Pi whose clock is hours behind after booting offline would push alerts that have already expired.
  */
 class AlertmanagerServer implements StatefulServer {
   readonly name: string

@@ -15,8 +15,8 @@ export type PostableAlert = {
 }
 
 /**
- * How long a one-off notice fires. Alertmanager has no notices, so one is sent as an alert that expires after its
- * group's next evaluation (`group_interval`, 5 min by default).
+ * How long a one-off notice stays firing. Alertmanager has no concept of notices, so each is sent as an alert that
+ * expires after the next evaluation of its group (`group_interval`, 5 min by default).
  */
 const NOTICE_MS = 900_000
 const MAX_PLAIN = 200
@@ -33,7 +33,8 @@ export type PostOptions = {
 }
 
 /**
- * Converts a message to Alertmanager alerts. A drill or test becomes one alert that is recognised if it is routed back.
+ * Converts a message to Alertmanager alerts. A drill or test message becomes a single alert, with labels that let the
+ * watchdog recognise it if Alertmanager sends it back.
  */
 export function toPostableAlerts(message: Message, options: PostOptions): readonly PostableAlert[] {
   const { kind, key, severity } = message

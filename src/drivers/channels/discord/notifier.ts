@@ -85,7 +85,7 @@ export class DiscordNotifier implements Notifier {
     }
     const { progress, stopped } = await sendParts(parts, before, post, { withinMs: timeout, signal, now: this.#now })
     if (stopped !== undefined) return failureWithProgress(finalIfPlain(stopped, plain), progress)
-    // An edited message may need fewer posts than it had.
+    // The edited message may need fewer posts than the original, so the surplus posts are deleted.
     for (const id of old.slice(progress.ids.length)) {
       const kept = await this.#client.remove(webhook, id, signal)
       if (kept?.advice === 'later') return failureWithProgress(kept, progress)
@@ -155,7 +155,9 @@ class DiscordClient {
     return toPostResult(answer, webhook.token)
   }
 
-  /** Edits a post. A permanent failure may apply only to the edit, so callers pass the result to `resendIfFinal`. */
+  /**
+   * Edits a post. After a permanent failure, the caller should send a new post instead, because that may still succeed.
+   */
   async edit(webhook: Webhook, id: string, post: Post, signal: AbortSignal): Promise<PostResult> {
     const call = { method: 'PATCH', url: webhook.address(`/messages/${id}`), body: JSON.stringify(post) } as const
     return toPostResult(await this.#call(call, signal), webhook.token)
@@ -217,7 +219,7 @@ function deletionFailure(answer: HttpResponse | HttpFailure, token: string): Ref
   return isGone(refusal) ? undefined : refusal
 }
 
-/** Reports whether the failure means that the message is missing, as opposed to the webhook. */
+/** Reports whether the failure means that the message no longer exists. A missing webhook does not count. */
 function isGone({ code, advice }: Refusal): boolean {
   return code === 'not-found' && advice === 'anew'
 }

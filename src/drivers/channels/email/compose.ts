@@ -7,7 +7,7 @@ import type { EmailSettings } from './driver.ts'
 
 /** Mail clients truncate longer subjects anyway. */
 const MAX_SUBJECT = 180
-/** The size limit of the plain form, which is sent after the server rejects a message as too large. */
+/** The size limit of the plain-text fallback, which is sent after the server rejects a message as too large. */
 const MAX_PLAIN_BYTES = 64 * 1024
 
 /**

@@ -345,7 +345,7 @@ function classifyReply(
   if (command === 'STARTTLS') return refused('tls', 'later', `STARTTLS is not available: ${said}`)
   if (stage === 'login') return refused(replyCode < 500 ? 'server-error' : 'credentials-refused', 'later', said)
   if (stage === 'connect' || stage === 'greeting' || replyCode < 500) return refused('server-error', 'later', said)
-  // Many servers delay the rejection of a greeting until the first recipient.
+  // Many mail servers do not reject a HELO name until the first RCPT TO command.
   if (CLIENT_REJECTED.test(reply)) return refused('server-error', 'later', said)
   if (AUTH_REPLY_CODES.has(replyCode)) return refused('credentials-refused', 'later', said)
   // A 503 means that the session was in the wrong state, which a new session will fix.
@@ -355,7 +355,8 @@ function classifyReply(
     if (command === 'RCPT TO' && replyCode === 552) return refused('server-error', 'later', said)
     return refused('too-large', degrade, said)
   }
-  // A rejection after the body concerns the content. An earlier one concerns the sender or the recipients.
+  // A rejection after the body has been sent is about the content. An earlier rejection is about the sender or the
+  // recipients.
   return refused('rejected', stage === 'body' ? degrade : 'never', said)
 }
 

@@ -94,8 +94,8 @@ function bodyOf(message: Message, part: TextPart, plain: boolean): object {
 }
 
 /**
- * Returns a priority from 0 to 10. Android plays a sound from 4 and shows a pop-up from 8. Only the first part is
- * audible.
+ * Returns the Gotify priority, from 0 to 10. Android plays a sound at 4 or higher and shows a pop-up at 8 or higher. If
+ * a message is split into several posts, only the first one plays a sound.
  */
 function priorityOf({ kind, status, severity }: Message, { first }: TextPart): number {
   if (first > 0 || kind === 'drill') return 2

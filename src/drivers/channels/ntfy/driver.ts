@@ -54,7 +54,8 @@ const IGNORED = ['title', 'tags', 'priority', 'actions', 'click', 'attach', 'fil
 export const ntfyDriver = {
   type: 'ntfy',
   schema,
-  // ntfy allows each visitor a burst of 60 requests, then one every 5 s. Some are reserved for reading messages back.
+  // ntfy allows each client a burst of 60 requests, then one every 5 s. Ten requests are reserved for verifying
+  // delivery.
   rate: { burst: 50, refillMs: 5000 },
   schemes: ['ntfy'],
   fromUrl,
@@ -80,7 +81,7 @@ function fromUrl(url: URL): ShortUrlResult<NtfySettings> {
   if (isPlain === undefined || trustsAnybody === undefined) return wrong('disabletls... must be yes or no')
   if (username === undefined || password === undefined) return wrong('the user or the password is not percent-encoded')
   if (username !== '' && password === '') return wrong('the password is missing')
-  // By the convention of other programs, a password without a user is a token.
+  // As in other ntfy clients, a password without a user name is treated as an access token.
   const bearer = options.get('token') ?? (username === '' && password !== '' ? password : undefined)
   if (bearer !== undefined && username !== '') return wrong('use either a token or a user and password, not both')
   return {
@@ -98,7 +99,8 @@ function fromUrl(url: URL): ShortUrlResult<NtfySettings> {
 }
 
 /**
- * Keeps the options that bypass the cache, bypass Firebase or forward by email, because ignoring them would be unsafe.
+ * Returns the fields for the options that disable caching, disable Firebase or forward by email. It would be unsafe to
+ * ignore these options.
  */
 function extraFieldsOf(options: Options): Pick<NtfySettings, 'also'> {
   const disabledField = (name: 'cache' | 'firebase') => (options.isYes(name, true) === true ? {} : { [name]: 'no' })

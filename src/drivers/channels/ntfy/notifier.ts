@@ -12,13 +12,16 @@ import type { TextLimits, TextPart } from '../text-parts.ts'
 import { oneLine, truncate } from '../wording.ts'
 import type { NtfySettings } from './driver.ts'
 
-/** How long a visitor must wait for the next request after using up its burst. */
+/** How long ntfy makes a client wait for the next request once its burst allowance is used up. */
 const REFILL_MS = 5_000
 /** The error code for an exhausted daily quota, which resets at midnight UTC. */
 const QUOTA_CODE = 42_908
 const QUOTA_WAIT_MS = 15 * 60_000
 
-/** The rate at which notifications may be cleared. It uses the part of ntfy.sh's limit that messages leave free. */
+/**
+ * The rate limit for clearing notifications. Together with the limit for messages, it stays within ntfy.sh's request
+ * limit.
+ */
 const CLEAR_RATE = { burst: 8, refillMs: 60_000 }
 
 type Access = {
@@ -30,7 +33,8 @@ type Access = {
 /**
  * Publishes to an ntfy topic. See docs.ntfy.sh (publishing as JSON, subscribing by API) and server/errors.go. Since
  * ntfy 2.16, an outdated notification can be cleared from phones (`/TOPIC/SEQUENCE/clear` in server/server.go).
- * Notifications are not edited in place, because Android makes no sound for an edit and people wait for the resolution.
+ * Notifications are not edited in place, because Android plays no sound for an edit and users would miss that the alert
+ * was resolved.
  */
 export class NtfyNotifier implements Notifier {
   readonly name: string
@@ -61,8 +65,8 @@ export class NtfyNotifier implements Notifier {
         return answer.ok ? toPostResult(answer, access, plain) : noResponse(answer)
       })
       if (outcome.ok && edit !== undefined) await this.#clear(edit, access, signal)
-      // An alert's `ref` is stored only if the notification can be cleared later. Other messages need it for reading
-      // back.
+      // For alerts, the message reference is kept only if the notification can be cleared later. For other messages, it
+      // is needed to verify delivery.
       const isRemembered = !outcome.ok || message.kind !== 'alerts' || outcome.ref?.split(' ').length === 3
       return isRemembered ? outcome : { ok: true }
     })
@@ -169,7 +173,7 @@ const LIMITS: TextLimits = {
   size: (text) => Buffer.byteLength(JSON.stringify(text)) - 2,
 }
 
-/** The fallback limits for a server that has a lower `message-size-limit` or rejected the rich form. */
+/** The fallback limits for a server that has a lower `message-size-limit` or has rejected the full message. */
 const PLAIN_LIMITS: TextLimits = { ...LIMITS, maxText: 1000 }
 
 /**
@@ -195,7 +199,9 @@ function publication(
   }
 }
 
-/** Returns a priority from 1 to 5. Only the first part of a message is audible. */
+/**
+ * Returns the ntfy priority, from 1 to 5. If a message is split into several posts, only the first one plays a sound.
+ */
 function priorityOf({ kind, status, severity }: Message, { first }: TextPart): number {
   if (first > 0 || kind === 'drill') return 2
   const loud = { info: 2, warning: 3, critical: 4, emergency: 5 }[severity]

@@ -32,7 +32,10 @@ export class PushoverNotifier implements Notifier {
     this.#settings = settings
   }
 
-  /** Sends the message. Only a repeating message gets a `ref`, which consists of its tag and its receipts. */
+  /**
+   * Sends the message. A reference is returned only for an emergency message that Pushover repeats, and consists of its
+   * tag and its receipts.
+   */
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return withSecrets(async () => {
       const { timeout } = this.#settings
@@ -145,12 +148,18 @@ function formOf(
   }
 }
 
-/** Returns the tag for cancelling a message's repetition, which also covers attempts whose response was lost. */
+/**
+ * Returns the tag that is used to stop Pushover from repeating a message. Unlike a receipt, the tag is known even if
+ * the response was lost.
+ */
 function tagOf({ key }: Pick<Message, 'key'>): string {
   return createHash('sha256').update(key).digest('hex').slice(0, 32)
 }
 
-/** Returns a priority from -2 to 2. Only the first part of a message is audible or has to be acknowledged. */
+/**
+ * Returns the Pushover priority, from -2 to 2. If a message is split into several posts, only the first one plays a
+ * sound or has to be acknowledged.
+ */
 function priorityOf({ kind, status, severity }: Message, { first }: TextPart, settings: PushoverSettings): number {
   if (first > 0 || kind === 'drill') return -1
   if (status === 'resolved') return severity === 'info' ? -1 : 0

@@ -28,7 +28,7 @@ type ProgressByChat = Readonly<Record<string, Progress>>
 
 type Refused = { readonly chat: string; readonly refusal: Refusal }
 
-/** If several chats fail, the advice that comes first in this list wins. */
+/** If sending fails for several chats, the retry strategy that comes first in this list is used. */
 const ADVICE_PRIORITY = ['anew', 'later', 'plain', 'never'] as const
 
 /**
@@ -86,7 +86,8 @@ export class TelegramNotifier implements Notifier {
       const id = old[index]
       if (id === undefined) return this.#client.post(chat, body, signal)
       const edited = await this.#client.edit(chat, id, body, signal)
-      // A chat that blocks the bot would reject a new message too, and the other chats would get a duplicate.
+      // If the chat has blocked the bot, the message is not sent again. That would fail too, and the other chats would
+      // get a duplicate.
       return !edited.ok && edited.advice === 'never' ? edited : resendIfFinal(edited, plain)
     }
     const way = { withinMs: this.#settings.timeout, signal, now: this.#now }
@@ -96,7 +97,7 @@ export class TelegramNotifier implements Notifier {
       if (code === 'rate-limited') this.#rateLimitedUntil.set(chat, this.#now() + retryAfterMs)
       return end
     }
-    // An edited message may need fewer posts than it had.
+    // The edited message may need fewer posts than the original, so the surplus posts are deleted.
     for (const id of old.slice(end.progress.ids.length)) await this.#client.remove(chat, id, signal)
     return end
   }

@@ -72,7 +72,7 @@ export type WebhookSettings = SettingsOf<typeof schema> & {
   readonly form?: BodyForm
 }
 
-/** The channel driver that posts JSON over HTTP. `payloadText` describes the body, and `signatureOf` the signature. */
+/** The channel driver that posts each message as JSON over HTTP. The format of the body is documented in payload.ts. */
 export const webhookDriver = {
   type: 'webhook',
   schema,

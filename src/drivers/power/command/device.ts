@@ -98,7 +98,7 @@ export class CommandDevice implements PowerDevice {
       if (reading.value.state === wanted) return reading
       if (performance.now() + VERIFY_PAUSE_MS > endMs)
         return deviceFailure(stateUnchangedError(wanted, reading.value.state))
-      // If the signal aborts during the pause, the next run does not start and reports the abort.
+      // If the call is cancelled during this pause, the next status check reports the cancellation.
       await sleep(VERIFY_PAUSE_MS, undefined, { signal }).catch(() => {})
     }
   }

@@ -18,7 +18,10 @@ const MAX_OUTPUT_BYTES = 256 * 1024
 const KILL_GRACE_MS = 1000
 /** The time limit for querying outlets one by one in `identify`. A power cycle or a user is waiting for the result. */
 const IDENTIFY_STATES_WITHIN_MS = 8000
-/** A check calls `readAll` right after `identify`. Within this time, the outlets are not queried a second time. */
+/**
+ * A device check calls `readAll` right after `identify`. Readings younger than this are reused, so that the outlets are
+ * not queried twice.
+ */
 const SAME_CHECK_WITHIN_MS = 1000
 
 /** These failures affect the whole device, so the remaining outlets are not queried. */
@@ -35,7 +38,7 @@ export class FenceDevice implements PowerDevice {
   readonly name: string
   readonly driver = 'fence'
   readonly #settings: FenceSettings
-  /** The most recent outlet list from an agent that lists no states. It is empty for other agents. */
+  /** The most recent outlet list, if the fence agent lists outlets without their states. Otherwise it is empty. */
   #outletsWithoutState: readonly OutletReading[] = []
   /** The states that `identify` has just read. Any further run of the agent discards them. */
   #identified: { readonly outlets: readonly OutletReading[]; readonly atMs: number } | undefined

@@ -45,7 +45,10 @@ export const setup: DeviceSetup<FenceSettings> = {
     }
     return { ok: true, value: [{ key: 'options', value: options }] }
   },
-  /** Reads all outlets after `identify`, which omits those of a large PDU when it runs out of time. */
+  /**
+   * Identifies the device and then reads all outlets, because `identify` may run out of time before it has read every
+   * outlet of a large PDU.
+   */
   async inspect(settings) {
     const device = new FenceDevice('pdu', settings)
     const { signal } = new AbortController()

@@ -13,10 +13,16 @@ import {
 import { type EntityState, entityState, request, switchStateOf, TOKEN_REFUSED, wattsOf } from './api.ts'
 import type { HomeAssistantSettings } from './driver.ts'
 
-/** Two reports are needed, because the first new value may have been sent before the command. */
+/**
+ * The number of new power readings needed to confirm a state. One is not enough, because it may have been sent before
+ * the command.
+ */
 const REPORTS_THAT_CONFIRM = 2
 const MIN_LOAD_WATTS = 1
-/** The draw of a running host fluctuates. Below this value a sensor may never change, so no change is expected. */
+/**
+ * The power draw of a running host fluctuates, so new readings are expected. Below this many watts, the reading may
+ * stay constant.
+ */
 const MIN_RUNNING_WATTS = 10
 
 const changedStates = z.array(z.unknown())
@@ -42,7 +48,8 @@ class HomeAssistantProtocol implements DeviceProtocol {
   #last: EntityState | undefined
   #watts: number | undefined
   /**
-   * Whether this process has seen any value change. Until then, an OFF from an earlier process may still be unreported.
+   * Whether this process has seen the switch or its sensor change. Until then, the state may not yet reflect a
+   * power-off sent before a restart.
    */
   #hasSeenChange = false
   #unconfirmed: { readonly shown: EntityState; reports: number } | undefined
@@ -62,7 +69,7 @@ class HomeAssistantProtocol implements DeviceProtocol {
     if (shown.value.state === 'unavailable') return failed('unreachable', `${entity} is unavailable in Home Assistant`)
     const deviceId = await this.#deviceId(call)
     if (!deviceId.ok) return deviceId
-    // A missing sensor must not prevent an ON.
+    // Sensor errors are ignored, because a missing sensor must not prevent turning the power on.
     const measured = powerSensor === undefined ? undefined : await this.#state(powerSensor, call)
     const sensor = measured?.ok ? measured.value : undefined
     this.#observe(shown.value, wattsOf(sensor))

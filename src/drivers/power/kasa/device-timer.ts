@@ -53,7 +53,8 @@ export async function disarmTimer(countdown: Countdown, signal: AbortSignal): Pr
 }
 
 /**
- * Arms the countdown again if it is no longer running. An OFF has been reported to cancel it (KP115, firmware 1.0.20).
+ * Restarts the device's countdown timer if it is no longer running. Turning an outlet off has been reported to cancel
+ * its timer (KP115, firmware 1.0.20).
  */
 export async function keepTimer(countdown: Countdown, seconds: number, signal: AbortSignal): Promise<Done> {
   const listed = await countdown.line.ask(countdown.timers.list(countdown.target), signal)

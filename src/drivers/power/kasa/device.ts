@@ -24,7 +24,9 @@ import { SessionTransport } from './transports/session.ts'
 import { tpapHandshake } from './transports/tpap/session.ts'
 import { wake } from './wake.ts'
 
-/** For this long, an OFF may use the child ID from the last reading, so that it can be sent immediately. */
+/**
+ * For this long, the outlet IDs from the last reading are reused, so that a power-off command can be sent immediately.
+ */
 const SNAPSHOT_MAX_AGE_MS = 60_000
 
 function transportsOf(settings: KasaSettings, runtime: KasaRuntime): Transport[] {
@@ -64,7 +66,8 @@ export class KasaDevice implements PowerDevice {
   /** The timers that were armed but have not been confirmed as running since their outlet was turned off. */
   readonly #armed = new Map<string, { readonly deviceId: string; readonly dueMonoMs: number }>()
   /**
-   * The device ID from the last `identify`, which the core has checked against its pin. No other device is switched.
+   * The device ID from the last `identify`, which the caller has compared with the expected ID. A device with a
+   * different ID is never switched.
    */
   #deviceId: string | undefined
   #snapshot: { readonly info: DeviceSnapshot; readonly atMonoMs: number } | undefined
@@ -141,7 +144,7 @@ export class KasaDevice implements PowerDevice {
       const armed = await armTimer(this.#countdown(found.value), seconds, within)
       const dueMonoMs = this.#runtime.monoMs() + seconds * 1000
       if (armed.ok) this.#armed.set(outlet, { deviceId: found.value.info.deviceId, dueMonoMs })
-      // The OFF follows next, so the session is prepared now.
+      // The power-off command comes next, so the session is opened now to avoid a delay.
       await this.#queue.makeReady(within)
       return armed.ok ? { ok: true, value: undefined } : armed
     })
@@ -202,7 +205,8 @@ export class KasaDevice implements PowerDevice {
   }
 
   /**
-   * Rearms an outlet's timer if the OFF cancelled it. This is best effort and delays the caller by at most one timeout.
+   * Restarts an outlet's timer if turning the outlet off cancelled it. This is best effort and delays the caller by at
+   * most one timeout.
    */
   async #keepTimer(found: FoundOutlet, signal: AbortSignal): Promise<void> {
     const { outlet, state } = found.outlet
@@ -224,8 +228,8 @@ export class KasaDevice implements PowerDevice {
   }
 
   /**
-   * Sends an OFF only within `withinMs`. If there is no response by then, the connection is reset to discard the
-   * request.
+   * Turns the outlet off within `withinMs`. If there is no response by then, the connection is reset so that the
+   * command cannot arrive late.
    */
   async #switchOff(outlet: string, withinMs: number, signal: AbortSignal): Promise<Result<unknown>> {
     const endMonoMs = this.#runtime.monoMs() + withinMs

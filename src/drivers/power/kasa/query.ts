@@ -17,13 +17,15 @@ import { FifoLock } from './transports/turn.ts'
 const BACKOFF_AFTER_DISCONNECT_MS = 250
 
 /**
- * Devices throttle rapid handshakes in a way that looks like a wrong password, so a mismatch is retried after these
- * delays.
+ * A device that throttles handshakes responds as if the password were wrong, so a failed authentication is retried
+ * after these delays.
  */
 const BACKOFFS_AFTER_MISMATCH_MS = [1000, 2000, 4000]
 const MAX_MISMATCHES = BACKOFFS_AFTER_MISMATCH_MS.length + 1
 
-/** A message to send. A read-only message may be a function of the transport that carries it. */
+/**
+ * A message to send. For a read-only request, this may be a function that builds the message for the transport in use.
+ */
 type MessageSource = Message | ((kind: TransportKind) => Message)
 
 export type QueryResult = { readonly ok: true; readonly value: JsonObject; readonly via: TransportLabel } | QueryFailure
@@ -101,7 +103,8 @@ export class RequestQueue {
     return this.#withLock(signal, async () => {
       const result = await this.#exchange(message, signal, mayLeave)
       if (result.ok) return toQueryResult(result, message.changes, false)
-      // A single mismatch does not prove that the credentials are wrong.
+      // A single failed authentication does not prove that the credentials are wrong, because the device may be
+      // throttling handshakes.
       const code = result.cause === 'mismatch' ? 'refused' : CODE_OF[result.cause]
       return { ok: false, code, what: result.what, mayHaveLanded: message.changes && result.sent }
     })

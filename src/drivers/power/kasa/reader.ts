@@ -5,7 +5,9 @@ import { smart } from './dialects/smart.ts'
 import type { RequestQueue } from './query.ts'
 import type { TransportKind, TransportLabel } from './transports/exchange.ts'
 
-/** Meters get fewer attempts, so that an unresponsive one does not delay the other readings for long. */
+/**
+ * Energy meter requests get fewer attempts, so that an unresponsive meter does not delay the other readings for long.
+ */
 const METER_TRIES = 2
 
 /** The state of a device from one reading. */
@@ -19,10 +21,13 @@ export const readingOf = ({ outlet, state, alias, faults }: Outlet, watts?: numb
   faults,
 })
 
-/** Reads a device's description and meters, and detects its dialect. It never changes the device. */
+/**
+ * Reads a device's description and energy meters, and detects which JSON protocol it uses. It never changes the
+ * device's state.
+ */
 export class DeviceReader {
   readonly #line: RequestQueue
-  /** The dialect last used over each transport, initialized with the usual one. */
+  /** The JSON protocol that last worked over each transport, initially the most common one. */
   readonly #dialects: Record<TransportKind, Dialect> = { klap: iot, legacy: iot, aes: smart, tpap: smart }
 
   constructor(line: RequestQueue) {

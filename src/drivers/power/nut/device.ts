@@ -92,8 +92,8 @@ class NutProtocol implements DeviceProtocol {
   }
 
   /**
-   * Arms the timer if `timer` is set. It is opt-in because NUT passes the delay on unchanged and not every model reads
-   * it as seconds.
+   * Starts the device's power-on timer if the `timer` setting is enabled. It is opt-in because NUT forwards the delay
+   * unchanged and not every model interprets it as seconds.
    */
   async arm(outlet: string, seconds: number, call: DeviceCall): Promise<DeviceOutcome<void>> {
     if (!this.#settings.timer) return failed('not-supported', '`timer` is not set')

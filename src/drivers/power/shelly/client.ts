@@ -27,7 +27,8 @@ export class ShellyClient {
   async ask<T>(path: string, shape: z.ZodType<T>, call: DeviceCall, body?: object): Promise<DeviceOutcome<T>> {
     let answer = await this.#send(path, call, body)
     if (this.#settings.password === undefined) return jsonOf(answer, shape, call, 'it asks for a login: set `password`')
-    // A 401 follows the first request or an expired nonce. The request switched nothing, so it is safe to repeat.
+    // The device returns 401 for the first request or an expired nonce. It has not executed the request, so a retry is
+    // safe.
     if (answer.ok && answer.value.status === 401) {
       this.#challenge = String(answer.value.headers['www-authenticate'] ?? 'Basic')
       this.#requiresDigest ||= /^Digest /i.test(this.#challenge)

@@ -18,7 +18,10 @@ import {
 import { type ResolvedSettings, ShellyClient } from './client.ts'
 import { GEN_1, GEN_2, type Relay, type RelaySettings, type Setup } from './generations.ts'
 
-/** A state older than this is not written back, because someone may have turned the outlet on in the meantime. */
+/**
+ * The maximum age of a relay state that may be sent back to the device. An older one could undo a change that someone
+ * has made since.
+ */
 const STATE_FRESH_MS = 2000
 
 const text = z.string().nullish().transform(deviceText)
@@ -58,8 +61,9 @@ export function createShelly(name: string, settings: ResolvedSettings): PowerDev
 }
 
 /**
- * Controls a Shelly. Its timer toggles the relay, so on an outlet that is on it would cut power to a running host. The
- * timer is therefore set only together with an OFF, and an ON succeeds only if no timer remains.
+ * Controls a Shelly. Its built-in timer toggles the relay, so on an outlet that is on it would cut power to a running
+ * host. The timer is therefore set only as part of a power-off command, and a power-on succeeds only if no timer is
+ * left running.
  */
 class ShellyProtocol implements DeviceProtocol {
   readonly #client: ShellyClient

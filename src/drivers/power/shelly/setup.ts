@@ -42,7 +42,8 @@ export const setup: DeviceSetup = {
 type WebInterface = { port?: number; https?: true; tls?: { fingerprint: string }; generation: number }
 
 /**
- * Detects whether the device serves HTTPS and fetches its certificate. The reading that follows reports any failure.
+ * Detects whether the device serves HTTPS and fetches its certificate. Errors are ignored here, because they are
+ * reported when the device is read afterwards.
  */
 async function webInterfaceOf({ address, port, overrides }: SetupTarget): Promise<WebInterface> {
   const plain = { port, generation: 0 }
@@ -54,7 +55,8 @@ async function webInterfaceOf({ address, port, overrides }: SetupTarget): Promis
     const redirected = answer.ok ? httpsPortOf(answer) : undefined
     if (answer.ok && redirected === undefined)
       return { port, generation: Number(parseJsonObject(answer.text)?.gen ?? 1) }
-    // Keys from `--set` override the detected ones, so in these two cases the driver has to follow the redirect itself.
+    // If `--set` has fixed the scheme or the port, the detected values cannot be saved, so the driver has to follow the
+    // redirect itself.
     const isFixed = overrides.https === false || (redirected !== undefined && overrides.port !== undefined)
     if (isFixed || (!answer.ok && answer.code === 'timeout')) return plain
     securePort = redirected ?? securePort

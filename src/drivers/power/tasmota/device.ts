@@ -110,12 +110,15 @@ class TasmotaProtocol implements DeviceProtocol {
   async disarm(outlet: string, call: DeviceCall): Promise<DeviceOutcome<void>> {
     const cleared = await this.#command(`TimedPower${outlet}`, call)
     if (!cleared.ok) return cleared
-    // Firmware that ignores `TimedPower` would also ignore an OFF that is sent with it.
+    // Firmware that ignores `TimedPower` would also ignore a power-off that is sent with that command.
     const isKnown = Object.keys(cleared.value).some((key) => /^TimedPower/i.test(key))
     return isKnown ? DONE : failed('not-supported', 'it ignores the command TimedPower')
   }
 
-  /** Queries `PulseTime` without changing it. On failure the previous result is kept, so that an ON is not blocked. */
+  /**
+   * Queries `PulseTime` without changing it. On failure the previous result is kept, so that the outlet can still be
+   * turned on.
+   */
   async #readPulses(call: DeviceCall): Promise<void> {
     const answer = await this.#command('PulseTime', call)
     if (!answer.ok) return

@@ -14,15 +14,18 @@ const PACKET_MS = 0.1
 /** The time reserved for starting both fping runs, reading their final output, and killing one that hangs. */
 const PROCESS_OVERHEAD_MS = 500
 /**
- * Packets are spread over one second for a hundred or more addresses, and sent one per millisecond for thousands.
- * Switches and old hosts cope with that rate.
+ * With a hundred or more addresses, the packets are spread over one second, but by default at most one is sent per
+ * millisecond. Switches and old hosts can handle that rate.
  */
 const SPREAD_MS = 1_000
 const SLOWEST_INTERVAL_MS = 10
 const DEFAULT_INTERVAL_MS = 1
 /** At a shorter interval, replies overflow the socket buffers and healthy hosts would appear not to respond. */
 const FASTEST_INTERVAL_MS = 0.3
-/** The fractions of the configured timeout to try, in order of preference. A shorter wait would prove nothing. */
+/**
+ * The fractions of the configured timeout to try, in order of preference. With less than half of the timeout, a missing
+ * reply would be meaningless.
+ */
 const TIMEOUT_FRACTIONS = [1, 0.75, 0.5]
 
 /**

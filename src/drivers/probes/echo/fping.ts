@@ -35,7 +35,8 @@ export async function fpingRound(round: FpingRound): Promise<EchoReport | 'missi
   const pending = asked.filter((address) => !swept.answeredMs.has(address))
   if (pending.length === 0) return { ...swept, waitedMs: 0, leftOut }
 
-  // The loopback addresses are pinged again, because they must validate the missing replies of this run.
+  // The loopback addresses are pinged again, because missing replies are trusted only if loopback replies in the same
+  // run.
   const again = [...asked.filter(isCanary), ...pending.filter((address) => !isCanary(address))]
   const lookMs = endsMs - performance.now()
   const lookPlan = planFping(again.length, timeoutMs - plan.tryMs, [1, plan.tries - 1], lookMs)
@@ -115,7 +116,7 @@ async function pingWithRetries(call: FpingCall): Promise<FpingRun | 'missing'> {
 
 /** Runs fping with the addresses on standard input. It avoids `-f`, which older versions allow only for root. */
 function run({ addresses, plan, budgetMs, signal, env }: FpingCall, args: readonly string[]): Promise<ChildOutcome> {
-  // The interval is rounded down so that a tight plan still fits.
+  // The interval is rounded down, so that the run does not take longer than planned.
   const interval = `${Math.floor(plan.intervalMs * 10) / 10}`
   return runChild({
     command: 'fping',

@@ -106,7 +106,7 @@ export class IcmpProbe implements Probe<IcmpSettings> {
   }
 }
 
-/** The error for an fping that receives nothing when ping cannot replace it. */
+/** The error message for the case that fping receives no replies and ping cannot be used instead. */
 const FPING_NO_REPLIES = 'fping receives no replies; give it the capability NET_RAW'
 
 /**

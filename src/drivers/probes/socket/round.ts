@@ -11,8 +11,8 @@ export type ProbeFunction<Settings> = (
 ) => Promise<SocketAnswer>
 
 /**
- * This concurrency is enough for responsive hosts, and so few handshakes use little memory and do not block the event
- * loop.
+ * The initial number of concurrent probes. It is enough for responsive hosts, and low enough that TLS handshakes use
+ * little memory and do not block the event loop.
  */
 const DEFAULT_CONCURRENCY = 32
 /** The part of the deadline that is reserved for processing the results. */
@@ -66,12 +66,12 @@ export async function socketRound<Settings extends { readonly timeout: number }>
     const asked = targets.length - left - before
     before += asked
     const paceMs = asked === 0 ? Number.POSITIVE_INFINITY : (left / asked) * lookEveryMs
-    // There must always be enough time left for one batch of hanging hosts after the responsive ones.
+    // Concurrency is raised if the remaining targets would not leave one full timeout for hosts that hang.
     if (left > 0 && paceMs > leftMs - longestMs)
       widenTo(workers.length + requiredConcurrency(left, longestMs, leftMs, 0))
   }
-  // If two full timeouts fit, a quarter of one can be spent measuring the rate. Otherwise all targets are probed at
-  // once.
+  // If the deadline allows for two full timeouts, the round starts slowly and measures its progress. Otherwise all
+  // targets are probed at once.
   widenTo(deadlineMs - SLACK_MS < 2 * longestMs ? targets.length : Math.min(targets.length, DEFAULT_CONCURRENCY))
   const timer = setInterval(widen, lookEveryMs)
   try {

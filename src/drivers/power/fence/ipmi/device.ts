@@ -28,8 +28,8 @@ export function createIpmi(name: string, settings: IpmiSettings): PowerDevice {
 }
 
 /**
- * Switches with the fence agent but reads with ipmitool directly. The agent reports no identity, cannot distinguish a
- * wrong password from a dead BMC, and starts Python for every query.
+ * Switches power with the fence agent, but reads the state with ipmitool directly. The agent reports no device ID,
+ * cannot distinguish a wrong password from a dead BMC, and starts Python for every query.
  */
 class Ipmi implements DeviceProtocol {
   readonly #settings: IpmiSettings

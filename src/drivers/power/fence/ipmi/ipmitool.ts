@@ -6,8 +6,8 @@ import { failed } from '../../verified-device.ts'
 import type { IpmiSettings } from './driver.ts'
 
 /**
- * The suites to try. Without one, ipmitool queries the BMC for its suites, which takes 10 s if the BMC ignores the
- * query.
+ * The cipher suites to try. If none is specified, ipmitool asks the BMC for its suites, which takes 10 s if the BMC
+ * ignores the query.
  */
 const DEFAULT_CIPHERS = [3, 17]
 const MAX_PASSWORD_BYTES = 20
@@ -82,7 +82,8 @@ export class Ipmitool {
 
   async #run(command: readonly string[], password: string, signal: AbortSignal): Promise<DeviceOutcome<string>> {
     const { ipmitool, address, port, username, privilege, timeout } = this.#settings
-    // ipmitool tries two kinds of opening request, each twice, and waits longer each time.
+    // ipmitool tries two kinds of initial request, sends each twice, and waits longer after each attempt. All attempts
+    // must fit in the timeout.
     const retrySeconds = Math.max(1, Math.floor(timeout / 7000))
     const options = {
       I: 'lanplus',

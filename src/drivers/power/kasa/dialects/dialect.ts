@@ -2,7 +2,7 @@ import type { DeviceErrorCode, OutletReading } from '../../../../ports/power-dev
 
 export type JsonObject = Readonly<Record<string, unknown>>
 
-/** One outlet of a strip. The type makes it impossible to address no child or several children. */
+/** The address of exactly one outlet of a strip. TP-Link's API calls the outlets children. */
 export type ChildTarget = { readonly kind: 'child'; readonly childId: string }
 
 /** The target of a command. `plug` is a device that reported a single relay and no children. */
@@ -31,7 +31,10 @@ export type QueryFailure = {
   readonly mayHaveLanded: boolean
   /** The error code that the device returned, if any. */
   readonly errorCode?: number
-  /** Whether the device replied in the other dialect, which means that it did not understand the request. */
+  /**
+   * Whether the device replied in the other JSON protocol (IOT or SMART), which means that it did not understand the
+   * request.
+   */
   readonly otherDialect?: boolean
 }
 
@@ -83,7 +86,7 @@ export type Dialect = {
     list(target: Target): Message
     /** Reports whether the list has an active rule that turns the outlet on, or undefined if that is unclear. */
     turnsOn(list: JsonObject): boolean | undefined
-    /** The error codes of `add` that may mean that a rule already exists. */
+    /** The error codes for adding a timer that may mean that the outlet already has one. */
     readonly fullCodes: readonly number[]
   }
 }

@@ -20,7 +20,9 @@ export function childTarget(deviceId: string, id: string): ChildTarget {
 
 const isChildId = (id: string): boolean => CHILD_ID.test(id)
 
-/** These models are never treated as plugs, because a command without a context may switch all their outlets. */
+/**
+ * These models are never treated as single plugs, because a command that names no outlet may switch all their outlets.
+ */
 const STRIP_MODEL = /^(?:HS107|HS300|KP200|KP303|KP400|EP40)/i
 
 const text = z.string().optional().catch(undefined)

@@ -29,7 +29,8 @@ function message(
   changes: boolean,
 ): Message {
   const body = { [module]: { [method]: parameters } }
-  // Each command addresses one child. Given several, hardware 2.0 switches only the first and reports success.
+  // Each command addresses a single outlet. If a command names several, hardware version 2.0 switches only the first
+  // but still reports success.
   const addressed = typeof target === 'object' && target.kind === 'child'
   const whole = addressed ? { context: { child_ids: [target.childId] }, ...body } : body
   return { text: JSON.stringify(whole), changes, read: (reply) => parseReply({ module, method, changes }, reply) }
@@ -38,8 +39,8 @@ function message(
 export const sysinfoMessage = (): Message => message('device', 'system', 'get_sysinfo', {}, false)
 
 /**
- * Builds a switch command. A strip may switch every outlet if the context is missing, so the context is omitted only
- * for a device that is known to have no children.
+ * Builds a switch command. A strip may switch every outlet if the `context` field is missing, so the field is omitted
+ * only for a device that is known to be a single plug.
  */
 export function relayMessage(target: Target, state: 'on' | 'off'): Message {
   const built = message(target, 'system', 'set_relay_state', { state: state === 'on' ? 1 : 0 }, true)
@@ -99,7 +100,7 @@ export function holdsTurnOnRule(answer: JsonObject): boolean | undefined {
   return list?.some((rule) => rule.enable !== 0 && rule.act === 1)
 }
 
-/** The dialect of the original Kasa devices, such as the HS300. */
+/** The JSON protocol of the original Kasa devices, such as the HS300. */
 export const iot: Dialect = {
   greeting: sysinfoMessage,
   async describe(answer) {

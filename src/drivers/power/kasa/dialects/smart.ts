@@ -21,8 +21,8 @@ import {
 } from './dialect.ts'
 
 /*
- * This dialect is based on python-kasa at a29d061 (exceptions.py and the recordings in tests/fixtures/smart). The
- * countdown rules are based on the Rust crate tapo at 6fb8d66.
+ * This protocol implementation is based on python-kasa at a29d061 (exceptions.py and the recordings in
+ * tests/fixtures/smart). The countdown rules are based on the Rust crate tapo at 6fb8d66.
  */
 
 const UNKNOWN_METHOD = -1002
@@ -39,7 +39,9 @@ const TRANSIENT_ERRORS = [9999, -40_401, 1002, 1112, -1301]
 /** This limit is generous, since the largest strip has six outlets. */
 const MAX_CHILDREN = 64
 
-/** These models are never treated as plugs, because a command to the parent may switch all their outlets. */
+/**
+ * These models are never treated as single plugs, because a command that names no outlet may switch all their outlets.
+ */
 const STRIP_MODEL = /^(?:P2\d\d|P3\d\d|P400|EP40|HS300|KP303|KS240|TP25)/i
 
 const TERMINAL_UUID = randomBytes(16).toString('base64')
@@ -54,7 +56,8 @@ function message(target: Target | 'device', method: string, params?: object, cha
     changes,
     read(reply) {
       const answer = parseReply(reply, method)
-      // A success from the parent only means that it forwarded the call to the child.
+      // The outer result only says that the strip forwarded the call to the outlet, so the nested result is checked
+      // too.
       return isChild && answer.kind === 'answer' ? parseReply(answer.value.responseData, method) : answer
     },
   }
@@ -118,7 +121,7 @@ async function describe(answer: JsonObject, ask: SendRequestFn): Promise<Result<
   const why = info.type === undefined ? undefined : unsupportedTypeReason(info.type)
   if (why !== undefined) return failed('not-supported', why)
   const model = sanitizeText(info.model ?? '') || 'unknown model'
-  // In the recordings, every plug has a top-level `device_on` and no strip does.
+  // In python-kasa's recorded responses, every plug has a top-level `device_on` field and no strip has one.
   const isPlug = info.device_on !== undefined && !STRIP_MODEL.test(model)
   const outlets: Result<Outlet[]> = isPlug
     ? { ok: true, value: [outletOf(info, 0, { kind: 'plug' })] }
@@ -148,8 +151,8 @@ async function stripOutlets(ask: SendRequestFn): Promise<Result<Outlet[]>> {
 }
 
 /**
- * Sorts children by their one-based `position`, because a firmware update reversed the P300's list. The KS240 has only
- * IDs.
+ * Sorts the outlets by their one-based `position`, because a firmware update reversed the order in which the P300 lists
+ * them. The KS240 reports no positions, so its outlets are sorted by ID.
  */
 function inSocketOrder(children: readonly Child[]): Child[] | undefined {
   if (new Set(children.map(({ device_id: id }) => id)).size !== children.length) return undefined
@@ -169,7 +172,7 @@ const rules = z.object({
   rule_list: z.array(z.object({ enable: z.boolean(), desired_states: z.object({ on: z.boolean() }) })),
 })
 
-/** The dialect of Tapo and newer Kasa devices. */
+/** The JSON protocol of Tapo and newer Kasa devices. */
 export const smart: Dialect = {
   greeting: () => message('device', 'get_device_info'),
   describe,

@@ -8,7 +8,10 @@ import { ScriptedDevice } from './scripted-device.ts'
 
 export const PASSWORD = 'sesame-open'
 
-/** A scripted device and the clients of one test. `monoMs` is the clients' fake clock, and they never really sleep. */
+/**
+ * The fixture of one test: a scripted device and its clients. `monoMs` is the clients' fake clock, so they never really
+ * sleep.
+ */
 export type DeviceBench = {
   device: ScriptedDevice
   clients: KasaDevice[]
@@ -20,7 +23,7 @@ export type DeviceBench = {
 
 export const signal = () => new AbortController().signal
 
-/** Sets up a fresh bench before each test in the calling file and closes it afterwards. */
+/** Sets up a fresh fixture before each test in the calling file and closes it afterwards. */
 export function deviceBench(): DeviceBench {
   const bench = {} as DeviceBench
   beforeEach(async () => {

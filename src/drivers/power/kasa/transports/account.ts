@@ -72,8 +72,8 @@ export class Account {
 }
 
 /**
- * Returns the address with each word in lower case, capitalized or upper case. The cloud ignores case, but devices do
- * not.
+ * Returns the possible capitalizations of an email address, with each word in lower case, capitalized or in upper case.
+ * TP-Link's cloud ignores case, but devices do not.
  */
 function capitalizations(address: string): string[] {
   let found = ['']

@@ -49,9 +49,9 @@ type Tunnel = {
 
 /**
  * Implements the AES ("securePassthrough") handshake, following transports/aestransport.py in python-kasa at a29d061.
- * The device sends a session key encrypted with the client's RSA key, and the client logs in under it. The device is
- * not authenticated, so anyone at its address receives the login. The oldest firmware needs the password itself rather
- * than its hash, which is sent only with `mayRevealPassword`.
+ * The device sends a session key encrypted with the client's RSA key, and the client uses that key to encrypt its
+ * login. The device is not authenticated, so anyone at its address receives the login. The oldest firmware needs the
+ * password itself rather than its hash, which is sent only with `mayRevealPassword`.
  */
 export function aesHandshake(
   { endpoint, account }: TransportContext,

@@ -64,7 +64,7 @@ export type TransportLabel = 'klap-v2' | 'klap-v1' | 'legacy-xor' | 'aes' | 'tpa
 
 export type TransportKind = 'klap' | 'tpap' | 'aes' | 'legacy'
 
-/** The advice that re-enables KLAP on firmware that has dropped it. */
+/** The hint that tells the user how to re-enable KLAP after a firmware update has disabled it. */
 export const COMPATIBILITY_HINT = 'turn on "Third-Party Compatibility" in the Tapo or Kasa app'
 
 /** A protocol for sending JSON requests to a device. Its methods never throw for network errors. */
@@ -94,7 +94,7 @@ export function socketFailure(error: NodeJS.ErrnoException, port: number): { cau
 
 /**
  * Resets a connection and drops any undelivered data. After a normal close, the kernel would retransmit for a minute or
- * more (`tcp_orphan_retries` in tcp(7)), and an OFF could arrive long after it was abandoned.
+ * more (`tcp_orphan_retries` in tcp(7)), and a power-off command could arrive long after it was abandoned.
  */
 export function resetConnection(socket: Socket): void {
   // A socket that is still connecting has sent nothing, and Node would wait for the connection before resetting it.

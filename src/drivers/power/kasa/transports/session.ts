@@ -19,8 +19,8 @@ const EXPIRY_MARGIN_SECONDS = 1200
 /** These failures indicate that the firmware has dropped the session. */
 const SESSION_DROP_CAUSES: readonly FailureCause[] = ['session-lost', 'garbage', 'disconnected']
 /**
- * The phone app can cause one dropped session. This many in a row mean that the firmware allows one request per
- * session.
+ * After this many dropped sessions in a row, the firmware is assumed to allow only one request per session. A single
+ * drop may be caused by the phone app.
  */
 const SINGLE_USE_SESSION_DROPS = 2
 

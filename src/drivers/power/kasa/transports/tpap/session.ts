@@ -179,7 +179,7 @@ async function logIn(
   const share = {
     user_share: proof.share.toString('base64'),
     user_confirm: proof.confirm.toString('base64'),
-    // The nonce requests a certificate that only identifies the manufacturer. The certificate is ignored.
+    // The nonce asks the device for a certificate. That certificate only identifies the manufacturer, so it is ignored.
     dac_nonce: tpap.dac ? runtime.randomBytes(32).toString('base64') : undefined,
   }
   const granted = await loginStep(endpoint, 'pake_share', share, grant, signal)

@@ -64,7 +64,10 @@ function computePoints({ w0, w1, x, verifierShare }: ProverInput) {
   }
 }
 
-/** Unlike the RFC, TPAP drops leading zero bytes, but keeps one before an odd number of bytes whose top bit is set. */
+/**
+ * Encodes w0 for the transcript. Unlike the RFC, TPAP strips leading zero bytes, but keeps one if the result has an odd
+ * length and its top bit is set.
+ */
 function encodeW0(w0: bigint): Buffer {
   const bytes = bytesOf(w0)
   const first = bytes.findIndex((byte) => byte !== 0)
