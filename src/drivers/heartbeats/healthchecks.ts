@@ -24,22 +24,22 @@ export const schema = z
     url: secret('token')
       .optional()
       .describe(
-        'The ping URL of the check, as Healthchecks shows it: by uuid, or by ping key and slug. Keep it secret: anyone who has it can report the watchdog as healthy.',
+        'The ping URL of the check as shown in Healthchecks, in either the UUID or the slug format. Keep it secret: anyone who has it can report the watchdog as healthy.',
       ),
-    pingKey: secret('token').optional().describe('In place of `url`: the ping key of the project.'),
+    pingKey: secret('token').optional().describe('The ping key of the project, as an alternative to `url`.'),
     slug: z
       .string()
       .regex(/^[a-z0-9_-]{1,100}$/, 'a slug of a-z, 0-9, hyphens and underscores is expected')
       .optional()
-      .describe('With `pingKey`: the slug of the check.'),
+      .describe('The slug of the check. Required with `pingKey`.'),
     base: z
       .url({ protocol: /^https?$/, error: 'the address of a server is expected, such as https://hc-ping.com' })
       .prefault('https://hc-ping.com')
-      .describe('With `pingKey`: the base URL for pings. For a self-hosted server, use `https://HOST/ping`.'),
+      .describe('The base URL for pings, used with `pingKey`. For a self-hosted server, use `https://HOST/ping`.'),
     create: z
       .boolean()
       .default(false)
-      .describe('With a slug: create the check on the first ping (`?create=1`) if it does not exist.'),
+      .describe('Create the check on the first ping (`?create=1`) if it does not exist. This works only with a slug.'),
     ...httpSettings(),
   })
   .refine(({ url, pingKey, slug }) => (url === undefined) !== (pingKey === undefined && slug === undefined), {

@@ -8,7 +8,7 @@ export const timingKeys = (timeout = '5s', verifyWithin = '5s') => ({
   timeout: duration(100, 120_000).prefault(timeout).describe('The timeout for each response.'),
   verifyWithin: duration(0, 300_000)
     .prefault(verifyWithin)
-    .describe('How long to keep reading the outlet after OFF or ON until it reports the requested state.'),
+    .describe('How long to wait after switching for the outlet to report its new state.'),
 })
 
 /** Returns the maximum duration of a call: a reading with one retry, the command, and reading back. */

@@ -12,7 +12,9 @@ const schema = z
       .min(1)
       .max(256)
       .optional()
-      .describe('The text that the greeting must start with, such as `SSH-2.0-`. It proves that userland is alive.'),
+      .describe(
+        'The text that the server’s greeting must start with, such as `SSH-2.0-`. A match shows that the service is running, not just the kernel.',
+      ),
     bannerPattern: z
       .string()
       .min(1)
@@ -22,7 +24,9 @@ const schema = z
       .describe('An alternative to `banner`: a regular expression that must match within the first 4096 bytes.'),
     timeout: duration(100)
       .prefault('5s')
-      .describe('How long to wait for a response. A connection without the banner only proves the kernel is alive.'),
+      .describe(
+        'How long to wait for a response. If the host accepts the connection but sends no banner, only its kernel is known to be running.',
+      ),
   })
   .refine(({ banner, bannerPattern }) => banner === undefined || bannerPattern === undefined, {
     error: 'give banner or bannerPattern, not both',

@@ -20,7 +20,7 @@ const publicSettings = {
     .refine((all) => new Set(all).size === all.length, 'an address is listed twice')
     .describe(
       'The URL of each Alertmanager, such as http://10.0.0.5:9093, including any base path. Each one receives ' +
-        'every alert, because Alertmanagers do not share alerts. One that is down catches up later. Do not use a load balancer.',
+        'every alert, because Alertmanagers do not share alerts. A server that is down catches up later. Do not use a load balancer.',
     ),
   user: z
     .string()
@@ -45,7 +45,7 @@ const publicSchema = z.strictObject(publicSettings)
 export const schema = z
   .strictObject({
     ...publicSettings,
-    password: secret().optional().describe('The password of `user`, as a secret.'),
+    password: secret().optional().describe('The password for `user`, given as a secret.'),
     token: secret('token').optional().describe('Sent as `Authorization: Bearer TOKEN`, instead of user and password.'),
   })
   .superRefine(({ user, password, token }, context) => {

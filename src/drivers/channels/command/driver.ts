@@ -12,7 +12,7 @@ export const schema = z.strictObject({
     .min(1, 'the program and its arguments are expected, such as [/usr/local/bin/page, --loud]')
     .refine((words) => PROGRAM.test(words[0] ?? ''), 'the program is expected as a full path or as a name in the PATH')
     .describe(
-      'Your own program, as a list of program and arguments (no shell), for example one that controls a modem. It gets the ' +
+      'The program to run and its arguments, as a list (no shell), for example a script that controls a modem. It gets the ' +
         'message as JSON on its standard input, and in the environment WATCHDOG_ALERT_TITLE, WATCHDOG_ALERT_STATUS ' +
         '(firing, resolved or notice), WATCHDOG_ALERT_SEVERITY, WATCHDOG_ALERT_KIND (alerts, digest, drill or test), ' +
         'WATCHDOG_ALERT_KEY (the same for every attempt) and WATCHDOG_ALERT_TEXT. Exit code 0 means delivered. Codes 69 ' +

@@ -14,7 +14,7 @@ const MENTION_EXPECTED = 'everyone, here, role:ID or user:ID is expected'
  */
 export const schema = z.strictObject({
   webhook: secret('token').describe(
-    'URL of the webhook, as Discord shows it under Integrations, Webhooks. Keep the whole URL secret: anyone who has it can post.',
+    'The webhook URL, as shown in Discord under Integrations > Webhooks. Keep the whole URL secret: anyone who has it can post.',
   ),
   thread: z
     .string({ error: ID_EXPECTED })
@@ -26,7 +26,7 @@ export const schema = z.strictObject({
     .max(10)
     .default([])
     .describe(
-      'Who is pinged when something fires: `role:ID`, `user:ID`, `everyone`, `here`. By default no one is mentioned, even if an alert contains a mention.',
+      'Who to mention when an alert fires: `role:ID`, `user:ID`, `everyone`, `here`. By default no one is mentioned, even if an alert contains a mention.',
     ),
   username: z
     .string()

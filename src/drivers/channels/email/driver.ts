@@ -33,7 +33,11 @@ const address = () => z.string({ error: ADDRESS_EXPECTED }).regex(ADDRESS, ADDRE
 /** The settings that are not secret. They are also used to validate a short URL. */
 const publicSettings = {
   host: networkAddress().describe('The mail server that accepts the messages, by name or address.'),
-  port: port().optional().describe('Its TCP port. By default 587 with `starttls`, 465 with `tls` and 25 with `none`.'),
+  port: port()
+    .optional()
+    .describe(
+      'The TCP port of the mail server. The default is 587 with `starttls`, 465 with `tls` and 25 with `none`.',
+    ),
   security: z
     .enum(SECURITY_MODES)
     .default('starttls')
@@ -79,7 +83,7 @@ function passwordProblem({ user, security }: z.output<typeof publicSchema>, pass
 export const schema = z
   .strictObject({
     ...publicSettings,
-    password: secret().optional().describe('The password of `user`, as a secret.'),
+    password: secret().optional().describe('The password for `user`, given as a secret.'),
   })
   .superRefine((settings, context) => {
     const message = passwordProblem(settings, settings.password !== undefined)

@@ -12,7 +12,9 @@ export const schema = z.strictObject({
   token: secret('token').describe('The token of the Gotify application that sends the messages.'),
   clientToken: secret('token')
     .optional()
-    .describe('A client token of the same user. It lets a drill verify that its message arrived.'),
+    .describe(
+      'A client token for the same Gotify user. It lets the watchdog verify that its test messages (drills) were delivered.',
+    ),
   tls: pinning().optional(),
   timeout: duration(100, 60_000).prefault('10s').describe('The timeout for sending one message.'),
 })

@@ -9,7 +9,7 @@ import { optionsOf } from '../short-url.ts'
 const DEVICES = /^[A-Za-z0-9_-]{1,25}(?:,[A-Za-z0-9_-]{1,25})*$/
 
 export const schema = z.strictObject({
-  token: secret('token').describe('Token of your application in Pushover.'),
+  token: secret('token').describe('The API token of your Pushover application.'),
   user: secret('token').describe('Key of the user or group to notify.'),
   device: z
     .string()
@@ -27,8 +27,12 @@ export const schema = z.strictObject({
     .describe(
       'The lowest severity at which Pushover repeats a message until it is acknowledged on a phone (its priority 2). Below that severity, critical alerts have priority 1, which bypasses the quiet hours of the phone.',
     ),
-  repeatEvery: duration(30_000, 10_800_000).prefault('1m').describe('How often such a message is repeated.'),
-  repeatFor: duration(30_000, 10_800_000).prefault('1h').describe('For how long it is repeated.'),
+  repeatEvery: duration(30_000, 10_800_000)
+    .prefault('1m')
+    .describe('How often Pushover repeats an unacknowledged message.'),
+  repeatFor: duration(30_000, 10_800_000)
+    .prefault('1h')
+    .describe('How long Pushover keeps repeating an unacknowledged message.'),
   apiUrl: serverAddress().prefault('https://api.pushover.net').describe('The base URL of the Pushover API.'),
   timeout: duration(100, 60_000).prefault('10s').describe('The timeout for sending one message.'),
 })

@@ -11,7 +11,7 @@ const MENTION_EXPECTED = 'channel, here, user:ID or group:ID is expected, with t
 /** The configuration of a `slack` channel. */
 export const schema = z.strictObject({
   webhook: secret('token').describe(
-    'URL of the incoming webhook, as Slack shows it for an app. Keep the whole URL secret: anyone who has it can post.',
+    'The incoming webhook URL, as shown in the settings of your Slack app. Keep the whole URL secret: anyone who has it can post.',
   ),
   mention: z
     .array(
@@ -20,7 +20,7 @@ export const schema = z.strictObject({
     .max(10)
     .default([])
     .describe(
-      'Who is notified when something fires: `user:ID`, `group:ID`, `channel`, `here`. By default no one is mentioned, even if an alert contains a mention.',
+      'Who to mention when an alert fires: `user:ID`, `group:ID`, `channel`, `here`. By default no one is mentioned, even if an alert contains a mention.',
     ),
   thread: z
     .string({ error: THREAD_EXPECTED })

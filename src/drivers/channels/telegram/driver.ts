@@ -13,11 +13,11 @@ const chat = () => z.union([z.int().transform(String), z.string().regex(CHAT, CH
 
 /** The configuration of a `telegram` channel. */
 export const schema = z.strictObject({
-  token: secret('token').describe('Token of the bot, as BotFather gave it.'),
+  token: secret('token').describe('The bot token issued by BotFather.'),
   chats: z
     .union([chat().transform((one) => [one]), z.array(chat()).min(1).max(20)], { error: CHAT_EXPECTED })
     .describe(
-      'The chat to send to, or a list of them: the id of a person, group or channel, or `@name` of a public channel. `ID:THREAD` is a topic of a group.',
+      'The chat or list of chats to send to. Each is the ID of a user, group or channel, or the `@name` of a public channel. Use `ID:THREAD` for a topic in a group.',
     ),
   threadId: z.int().min(1).optional().describe('The topic to send to in chats that do not specify one.'),
   silent: z.boolean().default(false).describe('Send messages without a notification sound.'),

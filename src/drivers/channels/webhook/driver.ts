@@ -19,7 +19,9 @@ export const schema = z
         z.string().refine(isWebAddress, 'an address that begins with http:// or https:// is expected'),
         secret('token'),
       ])
-      .describe('The URL to which each message is posted as JSON. Give it as a secret if it contains one.'),
+      .describe(
+        'The URL to which each message is posted as JSON. If the URL contains a token or password, give it as a secret.',
+      ),
     token: secret('token').optional().describe('Sent as `Authorization: Bearer TOKEN`.'),
     headers: z
       .record(

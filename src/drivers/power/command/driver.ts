@@ -20,7 +20,7 @@ export const schema = z.strictObject({
       error: 'a program with its arguments is expected, or one for each of status, off and on',
     })
     .describe(
-      'Your own program, as a list of program and arguments (no shell). A single list is run with the action (status, off or on) and ' +
+      'The program to run and its arguments, as a list (no shell). A single list is run with the action (status, off or on) and ' +
         'the outlet as its last two arguments. Alternatively, give one list each for status, off, on and optionally identify. These are ' +
         'run as given, with {outlet} replaced in the arguments. The environment always contains WATCHDOG_ACTION, WATCHDOG_OUTLET ' +
         'and WATCHDOG_DEVICE. Exit code 0 is success; 69 means that the device is not responding, 77 that it refuses the ' +
@@ -34,7 +34,7 @@ export const schema = z.strictObject({
     .refine((names) => new Set(names).size === names.length, 'an outlet is listed twice')
     .optional()
     .describe(
-      'The outlets that the program serves. Omit this if it switches a single device; the outlet name is then empty.',
+      'The names of the outlets that the program controls. Omit this if it switches a single device; the outlet name is then empty.',
     ),
   env: z
     .record(
@@ -48,11 +48,14 @@ export const schema = z.strictObject({
     .describe(
       'Environment variables for the program, such as a password given as a secret. It inherits PATH, HOME and TZ from the watchdog.',
     ),
-  id: oneLine().max(200).optional().describe('The identity to pin. If identify is also given, its output must match.'),
+  id: oneLine()
+    .max(200)
+    .optional()
+    .describe('The expected ID of the device. If an identify command is configured, its output must match this ID.'),
   timeout: duration(100).default(30_000).describe('How long one run of the program may take before it is killed.'),
   verifyWithin: duration()
     .default(10_000)
-    .describe('How long to keep polling status after OFF or ON until it reports the requested state.'),
+    .describe('How long to wait after switching for the status command to report the new state.'),
 })
 
 export type CommandSettings = z.output<typeof schema>

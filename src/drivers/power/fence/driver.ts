@@ -27,8 +27,8 @@ export const schema = z.strictObject({
     )
     .default({})
     .describe(
-      'Options of the agent, by the names that `man AGENT` gives under "stdin parameters", such as ip, username, password, lanplus. ' +
-        'A password is given as a secret; it reaches the agent by its standard input only.',
+      'The options for the agent, named as in `man AGENT` under "stdin parameters", such as ip, username, password, lanplus. ' +
+        'Give passwords as secrets. They are passed to the agent only on standard input.',
     ),
   plugOption: z
     .string()

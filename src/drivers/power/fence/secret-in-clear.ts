@@ -40,7 +40,7 @@ function unencryptedTransport(
   }
   const version = given.get('snmp_version') ?? (SNMP.has(name) ? '1' : '3')
   if (version !== '3')
-    return { how: `by SNMP ${version}`, remedy: 'Set `snmp_version: "3"` in its options, with a user.' }
+    return { how: `by SNMP ${version}`, remedy: 'Set `snmp_version: "3"` in its options, and configure an SNMP user.' }
   if (IPMI.has(name) && !isOn('lanplus')) {
     return { how: 'by IPMI 1.5, which encrypts nothing', remedy: 'Set `lanplus: true` in its options.' }
   }

@@ -15,22 +15,25 @@ export const setup: DeviceSetup<FenceSettings> = {
     variable: 'PDU_PASSWORD',
     secret: 'password',
     needed: 'on-demand',
-    hint: 'Set PDU_PASSWORD to the SNMP community that may write, or to the password of the user in --username.',
+    hint: 'Set PDU_PASSWORD to an SNMP community with write access, or to the password of the user given with --username.',
   },
-  numbering: 'Outlets have the numbers that the agent lists. On APC and Eaton PDUs they count from 1.',
+  numbering: 'Outlets are numbered as the fence agent lists them. On APC and Eaton PDUs, the numbers start at 1.',
   async section({ address, port, username, secret, overrides }) {
     const { agent } = overrides
     if (typeof agent !== 'string') {
       return failed(
         'not-supported',
-        'Name the agent, such as --set agent=fence_apc_snmp or --set agent=fence_eaton_snmp. ' +
-          'An agent that takes no address and login is configured by hand: see docs/power-devices.md#rack-pdus.',
+        'Specify the fence agent, for example --set agent=fence_apc_snmp or --set agent=fence_eaton_snmp. ' +
+          'Agents that take no address or login must be configured by hand: see docs/power-devices.md#rack-pdus.',
       )
     }
     const given = isRecord(overrides.options) ? overrides.options : {}
     const inClear = Object.keys(given).find((key) => SECRET_OPTION.test(key) && !isRecord(given[key]))
     if (inClear !== undefined) {
-      return failed('not-supported', `Give the option ${inClear} as { env: NAME } or { file: PATH }, not as its value.`)
+      return failed(
+        'not-supported',
+        `Give the option ${inClear} as { env: NAME } or { file: PATH }, not in plain text.`,
+      )
     }
     const isSnmp = SNMP_AGENT.test(basename(agent))
     const secretOption = isSnmp && username === undefined ? 'community' : 'password'

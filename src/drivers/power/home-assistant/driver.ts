@@ -11,24 +11,24 @@ const schema = z.strictObject({
       (text) => /^https?:\/\/[^\s@?#]+$/.test(text) && URL.canParse(text),
       'an address such as http://192.168.1.20:8123 is expected',
     )
-    .describe('Address of Home Assistant. It must not run on a host that it switches.'),
+    .describe('The URL of Home Assistant. Home Assistant must not run on a host whose power it controls.'),
   token: secret('token').describe('A long-lived access token.'),
   entity: z
     .string()
     .regex(/^(?:switch|light)\.[a-z0-9_]{1,248}$/, 'one switch entity such as switch.pve1, or a light, is expected')
     .describe(
-      'The switch, or the light if Home Assistant lists the plug as one. Each entity is a separate power device.',
+      'The entity ID of the switch, or of the light if Home Assistant treats the plug as a light. Each entity is a separate power device.',
     ),
   powerSensor: z
     .string()
     .regex(/^sensor\.[a-z0-9_]{1,248}$/, 'one sensor entity such as sensor.pve1_power is expected')
     .optional()
-    .describe('The sensor that measures its power, in W, kW or mW.'),
+    .describe('The sensor entity that measures the power draw of the plug, in W, kW or mW.'),
   pinDevice: z
     .boolean()
     .default(true)
     .describe(
-      'Pin the device behind the entity, so that a reused entity ID is noticed. Needs the token of an administrator.',
+      'Remember which device the entity belongs to, in order to detect if the entity ID is reassigned. Requires an administrator token.',
     ),
   tls: pinning().optional(),
   ...timingKeys('10s', '15s'),
@@ -47,7 +47,7 @@ export const homeAssistantDriver = {
       ? {
           to: new URL(url).hostname,
           how: 'over plain HTTP',
-          remedy: 'Use an address with https, or one on this machine.',
+          remedy: 'Use an https URL, or run Home Assistant on this machine.',
         }
       : undefined,
   slowestCommandMs,

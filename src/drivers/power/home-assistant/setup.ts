@@ -16,7 +16,7 @@ export const setup: DeviceSetup<Hub> = {
     variable: 'HOME_ASSISTANT_TOKEN',
     secret: 'token',
     needed: 'always',
-    hint: 'Put a long-lived access token into HOME_ASSISTANT_TOKEN.',
+    hint: 'Set HOME_ASSISTANT_TOKEN to a long-lived access token.',
   },
   section: async ({ address, port = DEFAULT_PORT, secret }) => ({
     ok: true,

@@ -16,10 +16,12 @@ export const schema = z
         'a host name or an IP address is expected, without port',
       )
       .describe('Host name or IP address of the strip or plug. A fixed address (a DHCP reservation) is advisable.'),
-    port: port().default(80).describe('TCP port of the encrypted protocols over HTTP: KLAP, TPAP and AES.'),
+    port: port().default(80).describe('The TCP port for the encrypted HTTP-based protocols (KLAP, TPAP and AES).'),
     legacyPort: port()
       .default(9999)
-      .describe('TCP port of the legacy XOR protocol, open with old firmware or with "Third-Party Compatibility" on.'),
+      .describe(
+        'The TCP port for the legacy XOR protocol. It is open on old firmware, or if "Third-Party Compatibility" is enabled.',
+      ),
     username: z
       .union([z.string().min(1), secret()])
       .optional()
@@ -28,13 +30,15 @@ export const schema = z
       ),
     password: secret()
       .optional()
-      .describe('Password of that account. Leave both out for a device that was never bound to an account.'),
+      .describe(
+        'The password of the TP-Link account. Omit the username and password if the device was never linked to an account.',
+      ),
     timeout: duration(100).default(5000).describe('The timeout for each response from the device.'),
     transport: z
       .enum(['auto', 'klap', 'tpap', 'aes', 'legacy'])
       .default('auto')
       .describe(
-        'The protocol to use. auto tries KLAP, TPAP, AES and legacy in turn, and detects it again if the device changes protocol.',
+        'The protocol to use. auto tries KLAP, TPAP, AES and legacy in turn, and repeats the detection if the device changes protocol.',
       ),
   })
   .refine((settings) => (settings.username === undefined) === (settings.password === undefined), {

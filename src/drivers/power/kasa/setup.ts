@@ -10,9 +10,9 @@ export const setup: DeviceSetup<KasaSettings> = {
     usernameVariable: 'KASA_USERNAME',
     secret: 'password',
     needed: 'with-username',
-    hint: 'Name the TP-Link account that it is bound to with --username.',
+    hint: 'Use --username to specify the TP-Link account that the device is linked to.',
   },
-  numbering: 'Outlets count from 0: the one labelled 1 on the strip is outlet 0 here.',
+  numbering: 'Outlet numbers start at 0, so the socket labelled 1 on the strip is outlet 0.',
   label: (outlet) => `Plug ${Number(outlet) + 1}`,
   section: async ({ address, port, username, secret }) => ({
     ok: true,

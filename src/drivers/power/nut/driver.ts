@@ -7,17 +7,19 @@ import { slowestCommandMs, timingKeys } from '../timing.ts'
 const { timeout, verifyWithin } = timingKeys('5s', '60s')
 
 const schema = z.strictObject({
-  server: networkAddress().describe('The address of the upsd server. It must not run on a host that it switches.'),
+  server: networkAddress().describe(
+    'The address of the upsd server. upsd must not run on a host whose power it controls.',
+  ),
   port: port().default(3493).describe('TCP port of upsd.'),
   upsName: z
     .string()
     .regex(/^[\w.-]{1,64}$/, 'the name of a device at upsd is expected, such as pdu')
-    .describe('The name of the PDU or UPS at upsd: `upsc -l` lists them.'),
+    .describe('The name of the PDU or UPS on the NUT server, as listed by `upsc -l`.'),
   username: z
     .string({ error: 'a user of upsd.users is expected' })
     .regex(/^[^\p{Cc}]+$/u, 'one line of text is expected')
-    .describe('A user of upsd.users whose `instcmds` allow `outlet.N.load.off` and `outlet.N.load.on`.'),
-  password: secret().describe('Its password.'),
+    .describe('A user defined in upsd.users whose `instcmds` allow `outlet.N.load.off` and `outlet.N.load.on`.'),
+  password: secret().describe('The password of the NUT user.'),
   checkLogin: z
     .boolean()
     .default(true)
@@ -28,7 +30,7 @@ const schema = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Use `outlet.N.load.on.delay` as the timer in the device. Enable this only for models on which it takes seconds and -1 cancels it.',
+      'Use `outlet.N.load.on.delay` as the device’s built-in power-on timer. Enable this only if the model takes the delay in seconds and cancels the timer on -1.',
     ),
   tls: pinning().optional(),
   timeout,
@@ -48,7 +50,11 @@ export const nutDriver = {
   secretInClear: ({ server, tls }) =>
     tls
       ? undefined
-      : { to: server, how: 'to upsd without TLS', remedy: 'Give upsd a certificate, and set `tls` here.' },
+      : {
+          to: server,
+          how: 'to upsd without TLS',
+          remedy: 'Configure a certificate for upsd, and set `tls` for this device.',
+        },
   slowestCommandMs,
   create: async (name, settings) => (await import('./device.ts')).createNutOutlets(name, settings),
   setup: async () => (await import('./setup.ts')).setup,

@@ -11,13 +11,13 @@ export const setup: DeviceSetup = {
     variable: 'NUT_PASSWORD',
     secret: 'password',
     needed: 'with-username',
-    hint: 'Name a user of upsd.users with --username.',
+    hint: 'Specify a user from upsd.users with --username.',
   },
-  numbering: 'Outlets count from 1, as in NUT: outlet.1 is outlet 1.',
+  numbering: 'Outlet numbers start at 1, as in NUT: outlet.1 is outlet 1.',
   /** The address is `NAME@SERVER`, as for upsc. The name may be omitted if the server has only one device. */
   async section({ address, port, username, secret, overrides }) {
     if (username === undefined)
-      return failed('credentials-refused', 'upsd switches outlets only for a user with a password.')
+      return failed('credentials-refused', 'upsd requires a user name and password to switch outlets.')
     const at = address.indexOf('@')
     const server = address.slice(at + 1)
     const given = at < 0 ? overrides.upsName : address.slice(0, at)

@@ -7,14 +7,19 @@ import { slowestCommandMs, timingKeys } from '../timing.ts'
 const schema = z
   .strictObject({
     address: networkAddress().describe('Host name or IP address of the BMC, not of the host.'),
-    port: port().optional().describe('TCP port of its web interface: 443, or 80 without https.'),
-    https: z.boolean().default(true).describe('false sends the password in the clear. Meant for virtual BMCs.'),
+    port: port()
+      .optional()
+      .describe('The TCP port of the BMC’s web interface. The default is 443, or 80 without https.'),
+    https: z
+      .boolean()
+      .default(true)
+      .describe('Use HTTPS. Setting this to false sends the password unencrypted and is intended for virtual BMCs.'),
     tls: pinning().optional(),
     username: z
       .string()
       .regex(/^[^:]+$/, 'a user name without a colon is expected')
-      .describe('A user of the BMC who may control power, such as one with the role Operator.'),
-    password: secret().describe('Password of that user.'),
+      .describe('A BMC user that is allowed to control power, for example one with the Operator role.'),
+    password: secret().describe('The password of the BMC user.'),
     system: z
       .union([z.string().min(1), z.int()])
       .transform(String)

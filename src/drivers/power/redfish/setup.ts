@@ -13,7 +13,7 @@ export const setup: DeviceSetup = {
     usernameVariable: 'BMC_USERNAME',
     secret: 'password',
     needed: 'with-username',
-    hint: 'Name a user of the BMC with --username.',
+    hint: 'Specify a BMC user with --username.',
   },
   async section({ address, port, username, secret, overrides }) {
     if ((username ?? overrides.username) === undefined) return failed('credentials-refused', 'Redfish needs a login.')

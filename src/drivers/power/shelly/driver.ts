@@ -6,7 +6,7 @@ import { slowestCommandMs, timingKeys } from '../timing.ts'
 
 const schema = z.strictObject({
   address: networkAddress().describe('Host name or IP address of the Shelly. A DHCP reservation is advisable.'),
-  port: port().optional().describe('TCP port of its web interface: 80, or 443 with https.'),
+  port: port().optional().describe('The TCP port of the device’s web interface. The default is 80, or 443 with https.'),
   https: z
     .boolean()
     .default(false)
@@ -17,8 +17,13 @@ const schema = z.strictObject({
     .min(1)
     .default('admin')
     .describe('The user name. Only Gen 1 devices allow a name other than admin.'),
-  password: secret().optional().describe('Its password, if one is set.'),
-  digestOnly: z.boolean().default(false).describe('Never send the password itself, which only Gen 1 devices need.'),
+  password: secret().optional().describe('The password of the device, if one is set.'),
+  digestOnly: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Use only digest authentication, so that the password itself is never sent. Gen 1 devices do not support this.',
+    ),
   ...timingKeys(),
 })
 
@@ -38,7 +43,7 @@ export const shellyDriver = {
       : {
           to: address,
           how: 'over plain HTTP if the device is of Gen 1',
-          remedy: 'For Gen 2 and later, set `digestOnly: true`. For Gen 1, use this password nowhere else.',
+          remedy: 'For Gen 2 and later, set `digestOnly: true`. For Gen 1, do not reuse this password anywhere else.',
         },
   slowestCommandMs,
   create: async (name, settings) =>

@@ -14,9 +14,9 @@ export const setup: DeviceSetup = {
     variable: 'SHELLY_PASSWORD',
     secret: 'password',
     needed: 'on-demand',
-    hint: 'Put its password into SHELLY_PASSWORD.',
+    hint: 'Set SHELLY_PASSWORD to the password of the device.',
   },
-  numbering: 'Outlets count from 0: a plug, or output O1 of a relay, is outlet 0.',
+  numbering: 'Outlet numbers start at 0. Use outlet 0 for a plug or for output O1 of a relay.',
   async section(target) {
     const { address, username, secret, overrides } = target
     const { port, https, tls, generation } = await webInterfaceOf(target)

@@ -5,13 +5,13 @@ import { slowestCommandMs, timingKeys } from '../timing.ts'
 
 const schema = z.strictObject({
   address: networkAddress().describe('Host name or IP address of the device. A DHCP reservation is advisable.'),
-  port: port().default(80).describe('TCP port of its web interface.'),
+  port: port().default(80).describe('The TCP port of the device’s web interface.'),
   username: z
     .string()
     .min(1)
     .default('admin')
     .describe('The user name. Only a custom build allows a name other than admin.'),
-  password: secret().optional().describe('Its `WebPassword`, if one is set.'),
+  password: secret().optional().describe('The `WebPassword` of the device, if one is set.'),
   ...timingKeys(),
 })
 
@@ -30,7 +30,7 @@ export const tasmotaDriver = {
     password && {
       to: address,
       how: 'over plain HTTP',
-      remedy: 'Use this password nowhere else, and keep the device on an isolated network.',
+      remedy: 'Do not reuse this password anywhere else, and keep the device on an isolated network.',
     },
   slowestCommandMs,
   create: async (name, settings) => (await import('./device.ts')).createTasmota(name, settings),

@@ -7,9 +7,9 @@ export const setup: DeviceSetup = {
     variable: 'TASMOTA_PASSWORD',
     secret: 'password',
     needed: 'on-demand',
-    hint: 'Put its web password into TASMOTA_PASSWORD.',
+    hint: 'Set TASMOTA_PASSWORD to the web password of the device.',
   },
-  numbering: 'Outlets count from 1, as in Tasmota: Power1 is outlet 1.',
+  numbering: 'Outlet numbers start at 1, as in Tasmota: Power1 is outlet 1.',
   section: async ({ address, port, username, secret }) => ({
     ok: true,
     value: [

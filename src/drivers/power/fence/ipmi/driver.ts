@@ -12,13 +12,18 @@ const schema = z.strictObject({
   username: z
     .string()
     .regex(/^[ -~]{1,16}$/, 'a user name of 1 to 16 ASCII characters is expected')
-    .describe('A user of the BMC who may use IPMI over LAN.'),
-  password: secret().describe('The password of that user, at most 20 bytes long.'),
+    .describe('A BMC user that is allowed to use IPMI over LAN.'),
+  password: secret().describe('The password of the BMC user, at most 20 bytes long.'),
   privilege: z
     .enum(['operator', 'administrator'])
     .default('operator')
     .describe('The privilege level to request for the session. Operator is enough to control power.'),
-  cipher: z.int().min(1).max(17).optional().describe('The IPMI 2.0 cipher suite. Without it, 3 and 17 are tried.'),
+  cipher: z
+    .int()
+    .min(1)
+    .max(17)
+    .optional()
+    .describe('The IPMI 2.0 cipher suite. By default, suites 3 and 17 are tried.'),
   agent: program().default('/usr/sbin/fence_ipmilan').describe('The path of fence_ipmilan, which switches the power.'),
   ipmitool: program()
     .default('/usr/bin/ipmitool')
