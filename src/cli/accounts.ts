@@ -98,7 +98,8 @@ async function withStateDirectory(
 }
 
 /**
- * Prompts for a password or reads it from standard input. An argument would appear in the shell history and in `ps`.
+ * Prompts for a password or reads it from standard input. A password passed as an argument would appear in the shell
+ * history and in `ps`.
  */
 async function newPassword(directory: string, name: string): Promise<StoreResult<{ password: string }>> {
   // Check permissions first, so that the user does not type a password twice and then learn that sudo is needed.
@@ -115,7 +116,7 @@ async function pipedPassword(): Promise<StoreResult<{ password: string }>> {
   let bytes = Buffer.alloc(0)
   for await (const chunk of process.stdin) {
     bytes = Buffer.concat([bytes, chunk])
-    // Stop reading once the input is too long in any encoding.
+    // Stop reading once the input exceeds the maximum password length in any encoding.
     if (bytes.length > 4 * manage.MAX_PASSWORD_LENGTH) break
   }
   const password = decodeText(bytes).replace(/^\uFEFF|[\r\n]+$/g, '')

@@ -115,7 +115,9 @@ export async function replay(
   return printAnswer(cli, await found.client.call('replay', { body }))
 }
 
-/** Prints the watchdog's response. It is sanitized because it may contain untrusted text, such as an alert name. */
+/**
+ * Prints the watchdog's response. The text is sanitized because it may contain untrusted input, such as an alert name.
+ */
 function printAnswer(cli: Cli, reply: Reply<ActionResult>, more = ''): Exit {
   if (!reply.ok) return fail(cli, reply)
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${sanitizeLine(reply.value.sentence)}` })

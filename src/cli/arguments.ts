@@ -33,7 +33,7 @@ export function collect(text: string, before: readonly string[] = []): string[] 
   return [...before, text]
 }
 
-/** The calendar in this machine's time zone, or in the one that TZ names. */
+/** A calendar that uses this machine's time zone, or the time zone set in the TZ variable. */
 export const localCalendar: Calendar = {
   civil(wallMs) {
     const date = new Date(wallMs)

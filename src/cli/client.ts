@@ -50,7 +50,7 @@ export class Client {
     if (body === undefined) return this.#incompatibleServer('its response is not JSON')
     if (status >= 400 && !('noWith' in route && route.noWith === status)) return this.#errorResponse(status, body)
     const parsed = route.answer.safeParse(withBothNames(name, body))
-    // The schema drops the former names, which `--json` must still print.
+    // Parsing drops the deprecated field names, so they are added back because `--json` must still print them.
     if (parsed.success) return { ok: true, value: withBothNames(name, parsed.data) as AnswerOf<Name> }
     const issue = parsed.error.issues[0]
     return this.#incompatibleServer(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'unexpected response'}`)
@@ -90,8 +90,8 @@ export function addressOf(path: string, { host, cluster, node, id, query = {} }:
 }
 
 /**
- * Returns a client for the watchdog that the command refers to. If `withLab` is false, it never falls back to a running
- * lab.
+ * Returns a client for the watchdog's control socket. If `withLab` is false, it never falls back to the socket of a
+ * running simulation (`lab`).
  */
 export async function clientOf(cli: Cli, withLab = true): Promise<Result<{ client: Client }, CliFailure>> {
   const found = await stateDirectory(cli, withLab)
@@ -188,12 +188,13 @@ async function readStateDirectory(file: string): Promise<{ directory: string | u
     const reason = (error as NodeJS.ErrnoException).code ?? 'unknown'
     return { sentence: `The configuration ${file} cannot be read (${reason}).` }
   }
-  // Loading the YAML parser takes longer than the rest of a short command, and most files do not set the key.
+  // Skip the YAML parser if the file does not mention the key, because loading the parser takes longer than most
+  // commands.
   if (!text.includes('stateDirectory')) return { directory: undefined }
   const { parseDocument } = await import('yaml')
   const written = parseDocument(text)
-  // Like the watchdog, retry with normalized text if the file is not valid YAML.
-  const { normalizePastedText } = await import('../config/slips/as-seen.ts')
-  const value = (written.errors.length === 0 ? written : parseDocument(normalizePastedText(text))).get('stateDirectory')
+  // If the file is not valid YAML, parse it again without invisible characters, as the daemon does.
+  const { normalizePastedText: asSeen } = await import('../config/slips/as-seen.ts')
+  const value = (written.errors.length === 0 ? written : parseDocument(asSeen(text))).get('stateDirectory')
   return { directory: typeof value === 'string' && value !== '' ? resolve(dirname(file), value) : undefined }
 }

@@ -62,7 +62,10 @@ function notComparedMessage({ name }: PowerDeviceConfiguration): string {
   return `The outlets of ${name} have not been compared with the device yet: run \`config check --devices\`. Kasa and Shelly outlets count from 0.`
 }
 
-/** Returns the pins and hosts from the running watchdog or its stored state. Both are empty if neither can be read. */
+/**
+ * Returns the recorded device identities and host states from the running watchdog, or else from its state file. Both
+ * are empty if neither source can be read.
+ */
 async function loadStoredFacts(directory: string): Promise<Pick<OutletFacts, 'pins' | 'hosts'>> {
   const reply = await new Client(join(directory, SOCKET_NAME)).call('export')
   const exported = reply.ok ? parseSituation(reply.value) : undefined
@@ -73,10 +76,7 @@ async function loadStoredFacts(directory: string): Promise<Pick<OutletFacts, 'pi
   return loaded?.ok === true ? loaded.snapshot : { pins: {}, hosts: {} }
 }
 
-/**
- * Queries a device, and returns its identity as a pin together with its outlets. On failure it returns the error
- * message.
- */
+/** Queries a power device and returns its identity and outlets. On failure it returns the error message. */
 async function queryDevice(configuration: PowerDeviceConfiguration, feeding: readonly string[]) {
   const device = await createDevice(configuration)
   const found = await device.identify(AbortSignal.timeout(QUERY_TIMEOUT_MS))

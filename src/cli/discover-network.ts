@@ -12,7 +12,10 @@ export type NetworkDiscovery = Result<{ devices: readonly DiscoveredDevice[]; tr
 const MDNS = { address: '224.0.0.251', port: 5353 }
 const SSDP = { address: '239.255.255.250', port: 1900 }
 
-/** Lets every driver, or `only` one, search all networks at once. A search that fails does not stop the others. */
+/**
+ * Searches all networks in parallel with every driver, or just with the driver named by `only`. A failed search does
+ * not stop the others.
+ */
 export async function discoverNetwork(networks: readonly SearchedNetwork[], only?: string): Promise<NetworkDiscovery> {
   const kind = only === undefined ? undefined : await loadDriver(only)
   if (kind?.ok === false) return kind

@@ -39,7 +39,10 @@ export async function followNodeWatchdog(cli: Cli, client: Client, followed: Fol
   return fail(cli, { exit: 'interrupted', sentence })
 }
 
-/** Returns the exit status. If no request remains, the node's watchdog is armed. */
+/**
+ * Returns the exit status of the command. The node's watchdog counts as armed if no request to arm or disarm it is
+ * recorded.
+ */
 function finalExit(cli: Cli, goal: FollowedNode['goal'], reached: 'armed' | 'disarmed' | undefined): Exit {
   const now = reached ?? 'armed'
   if (now === goal) return 'ok'

@@ -4,7 +4,7 @@ import type { Client, CliFailure } from './client.ts'
 
 type NameKind = 'host' | 'device' | 'cluster' | 'node' | 'ups' | 'channel'
 
-/** Fetches the names of each kind from the watchdog. */
+/** The functions that fetch the known names of hosts, devices, clusters and so on from the watchdog. */
 const NAMES: Readonly<Record<NameKind, (client: Client) => Promise<readonly string[]>>> = {
   host: async (client) => {
     const reply = await client.call('status')
@@ -18,7 +18,7 @@ const NAMES: Readonly<Record<NameKind, (client: Client) => Promise<readonly stri
     const reply = await client.call('clusters')
     return reply.ok ? reply.value.clusters.flatMap(({ name, ownName }) => [name, ownName ?? name]) : []
   },
-  /** A node can be given as NODE, as CLUSTER/NODE or by its host name. */
+  /** A node can be specified as NODE, as CLUSTER/NODE or by its host name. */
   node: async (client) => {
     const reply = await client.call('clusters')
     const nodes = reply.ok

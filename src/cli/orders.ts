@@ -20,7 +20,10 @@ export async function sendOrder(cli: Cli, order: WithoutRequester<OrderRequest>)
   return 'ok'
 }
 
-/** Corrects the case of the name in a request. The target `*` means every host and is left alone. */
+/**
+ * Replaces the host or device name in a request with its configured spelling. The target `*` means every host and is
+ * not changed.
+ */
 async function withCanonicalNames(
   client: Client,
   order: WithoutRequester<OrderRequest>,

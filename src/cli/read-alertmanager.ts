@@ -40,7 +40,8 @@ export function readAlertmanager(whole: string, file: string): ReadResult {
   if (!VALID_YAML_CHARACTERS.test(whole))
     return { ok: false, sentence: `${file} holds a control character, which YAML does not allow.` }
   const text = firstDocument(whole)
-  // An empty file is handled here, because the shared reader's message would ask for the watchdog's `hosts:`.
+  // An empty file is handled here, because the shared YAML reader's error message is specific to the watchdog's own
+  // configuration.
   if (text.replaceAll(/^\s*#.*$/gm, '').trim() === '') return { ok: false, sentence: `${file} is empty.` }
   const { document, problems } = readDocument(text, file, scalarOf)
   if (document === undefined || problems.length > 0 || UNICODE_INDENT.test(text)) {
@@ -67,7 +68,7 @@ const KNOWN_KEYS = new Set(
     'time_intervals mute_time_intervals active_time_intervals webhook_configs email_configs send_resolved max_alerts'
   ).split(' '),
 )
-/** The finding codes that a misplaced line can cause. */
+/** The codes of the findings that a wrongly indented line can cause. */
 const STRUCTURE_ERROR_CODES: ReadonlySet<string> = new Set([
   'malformed',
   'key-unknown',
@@ -89,8 +90,8 @@ function explainProblems(text: string, file: string, problems: readonly Problem[
       return { readable: read.document !== undefined, problems: read.problems }
     },
     /**
-     * This includes Alertmanager's own errors, because a line may be valid YAML at several indentations but correct at
-     * only one.
+     * Alertmanager's validation errors are included, because a line may be valid YAML at several indentation levels but
+     * correct at only one.
      */
     load(changed: string) {
       const { document: source, problems: found } = readDocument(changed, file, scalarOf)
@@ -108,7 +109,7 @@ function explainProblems(text: string, file: string, problems: readonly Problem[
       ? findInvisibleCharacters(text, file, KNOWN_KEYS)
       : undefined
   if (unseen !== undefined) return formatProblems([unseen])
-  // The remaining problems are reported by the check itself once the file parses.
+  // Only syntax errors are reported here. `alertmanager check` reports the other problems once the file parses.
   const problemsFound = explainMistakes(text, { file, judge, knownKeys: KNOWN_KEYS }).filter(
     (problem) => problem.file !== undefined,
   )

@@ -5,7 +5,7 @@ import { buildProgram } from './program.ts'
 import { processTerminal, type Terminal } from './terminal.ts'
 import { helpText } from './text/help-text.ts'
 
-/** The width of the help if the output is not a terminal, which also keeps the generated docs stable. */
+/** The width of the help text if the output is not a terminal. A fixed width also keeps the generated docs stable. */
 const HELP_WIDTH = 80
 
 /**

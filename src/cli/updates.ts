@@ -90,7 +90,7 @@ async function sendUpdateRequest(
   return before === undefined ? 'ok' : follow(cli, client, before.value.events.at(-1)?.id ?? 0)
 }
 
-/** Prints each step until the run ends or needs a person. */
+/** Prints each step of the update until it ends or needs manual action. */
 async function follow(cli: Cli, client: Client, afterId: number): Promise<Exit> {
   const stop = interruptSignal()
   const print = (at: string, sentence: string) => cli.terminal.out(`${clockTime(at)}  ${sanitizeLine(sentence)}`)
@@ -117,7 +117,8 @@ async function follow(cli: Cli, client: Client, afterId: number): Promise<Exit> 
       cli.terminal.out(`\n${renderUpdateRun(live, canvasOf(cli.terminal))}`)
       return live.state === 'finished' ? 'ok' : 'no'
     }
-    // Use the watchdog's clock, as the events do. In the lab it runs faster than real time.
+    // Use the watchdog's clock so that the time matches the event timestamps. In a simulation, that clock runs faster
+    // than real time.
     const now = new Date(Date.parse(live.started.at) + live.started.agoMs).toISOString()
     if (live.code !== undefined && live.code !== waitsFor) print(now, live.sentence)
     waitsFor = live.code

@@ -11,7 +11,7 @@ function isLoopback(address: string): boolean {
 }
 
 /**
- * Reports whether `address` belongs to this machine. Loopback addresses do not count, because the lab's hosts use them.
+ * Reports whether `address` belongs to this machine. Loopback addresses do not count, because simulated hosts use them.
  * Host names are not resolved, so that the result never depends on DNS.
  */
 export function isOwnAddress(address: string, ownAddresses: readonly string[]): boolean {

@@ -44,8 +44,8 @@ function heartbeatOf(parsed: unknown) {
 }
 
 /**
- * A dead host inhibits the alerts of its guests and services, whichever label they use for the host. Alerts about the
- * host's power are not inhibited, because they report the recovery.
+ * An alert about a dead host inhibits the alerts of its guests and services, whichever label they use for the host.
+ * Alerts about the host's power are not inhibited, because they report the progress of the recovery.
  */
 const DEAD_HOST_INHIBITION: InhibitionPolicy = {
   source: ['alertname=~"ProxmoxHostDown|ProxmoxHostWedged|PveNodeOffline"'],
@@ -69,8 +69,8 @@ export function toAlertPolicy(configuration: AlertingConfiguration, channels: re
 }
 
 /**
- * Returns the default receiver, which notifies all channels at once. It bypasses the schema's limits on chains, since
- * there may be no channels or very many.
+ * Returns the default receiver, which notifies all channels at once. Its channel list is not validated by the schema,
+ * since it may be empty or longer than the schema allows.
  */
 function defaultReceiver(channels: readonly ChannelPolicy[]) {
   const defaults = receiver.parse({ name: 'everybody', chain: ['any'] })

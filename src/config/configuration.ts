@@ -17,7 +17,7 @@ import { resolveUpdates, updatesFindings } from './updates.ts'
 import { resolveUps } from './ups.ts'
 import { formatDuration } from './values.ts'
 
-/** The cluster name given to the addresses under `deadman.probe`. */
+/** The name of the cluster to which the addresses under `deadman.probe` are assigned. */
 const DEADMAN_CLUSTER = 'outside'
 
 export type ResolvedConfiguration = {
@@ -26,9 +26,9 @@ export type ResolvedConfiguration = {
 }
 
 /**
- * Turns the validated file into the configuration by computing dependent defaults, probe names and power levels. It
- * also reports the errors that need the final values, such as duplicate probes or an interval shorter than a probe's
- * timeout.
+ * Builds the final configuration from the validated file by computing dependent defaults, probe names, and primary and
+ * fallback outlets. It also reports errors that depend on the final values, such as duplicate probes or an interval
+ * shorter than a probe's timeout.
  */
 export function resolveConfiguration(
   parsed: ParsedFile,
@@ -114,9 +114,11 @@ function hostOf(
   const { probes, power, fallback, offHoldMs = recovery.offHoldMs, bootGraceMs, onWedged, ...rest } = host
   const levels = [power, fallback].filter((level) => level.length > 0).map((level) => level.map(refOf))
   return {
-    /** The host's probes. The policy calls them `channels`. */
+    /** The host's probes. The field is called `channels` to match the core's `HostPolicy` type. */
     channels: resolved,
-    /** The primary outlets, then the fallback. The list is empty if the host is only monitored. */
+    /**
+     * The host's primary outlets, followed by its fallback outlets. The list is empty if the host is only monitored.
+     */
     levels: levels as readonly (readonly DeviceRef[])[],
     offHoldMs,
     bootGraceMs: bootGraceMs ?? recovery.bootGraceMs ?? offHoldMs,
@@ -159,7 +161,7 @@ function repeatedProbes({ probes, path }: ProbedTarget): ConfigFinding[] {
 
 type SlowestProbe = { readonly ms: number; readonly name: string; readonly path: Path }
 
-/** Returns the slowest probe. All probes run concurrently, so it determines how long a round takes. */
+/** Returns the slowest probe. All probes run concurrently, so the slowest one determines how long a round takes. */
 function slowestProbe(watched: readonly ProbedTarget[], { probes }: Registries): SlowestProbe | undefined {
   let slowest: SlowestProbe | undefined
   for (const { probes: own, path } of watched) {
@@ -198,7 +200,7 @@ function deviceOf(parsed: unknown, { drivers }: Registries) {
     settings: settings as unknown,
     slowestCommandMs: declaration.slowestCommandMs(settings),
     secretInClear: declaration.secretInClear?.(settings),
-    /** The outlets listed in the file. `toPolicy` adds those that hosts use. */
+    /** The outlets that are listed in the file. `toPolicy` adds any unlisted outlets that hosts are mapped to. */
     outlets,
   } as const
 }

@@ -9,12 +9,15 @@ type Exact<Value, Type> = Value extends readonly (infer Item)[]
       }
     : Value
 
-/** If a compiler error mentions this type, add the field to the core's type or remove it before spreading the rest. */
+/**
+ * If a compiler error mentions this type, a configuration field is missing from the policy type in `core`. Add the
+ * field there, or omit it from the spread.
+ */
 type NotInThePolicyType = { readonly notInThePolicyType: never }
 
 /**
- * Rejects extra fields at compile time, which TypeScript allows in a spread. Configuration sections are spread into
- * policies, and policies are exported in situation files, so no field may end up in one unnoticed.
+ * Rejects extra fields at compile time, even in a spread, where TypeScript allows them. This keeps configuration fields
+ * from ending up unnoticed in a policy, which `state export` writes to a file.
  */
 export function exactly<Type>() {
   return <Value extends Type>(value: Value & Exact<Value, Type>): Type => value

@@ -24,17 +24,17 @@ export type InitialDevice = {
 
 export type InitialConfiguration = {
   readonly devices: readonly InitialDevice[]
-  /** MAC addresses for Wake-on-LAN, keyed by the `host` of an outlet. */
+  /** The MAC addresses for Wake-on-LAN, keyed by host name. */
   readonly macs?: ReadonlyMap<string, string>
-  /** Known IP addresses, keyed by the `host` of an outlet. */
+  /** The known IP addresses, keyed by host name. */
   readonly addresses?: Readonly<Record<string, string>>
   /** The default gateway, which becomes the reference target. */
   readonly gateway?: string
 }
 
 /**
- * Renders a commented `mode: dry-run` configuration for the discovered devices. It loads as is, because unknown values
- * are commented out. Text reported by a device appears only in quotes or comments.
+ * Renders a commented `mode: dry-run` configuration for the discovered devices. The result is valid without editing,
+ * because unknown values are commented out. Text reported by a device appears only in quotes or comments.
  */
 export function renderInitialConfiguration(initial: InitialConfiguration): string {
   const guesses = initial.devices.flatMap(({ name, outlets }) =>
@@ -137,7 +137,7 @@ function outletValue(outlet: string): string {
   return /^\d{1,5}$/.test(outlet) ? outlet : inlineYaml(outlet)
 }
 
-/** Returns commented-out example channels, since only the owner knows whom to notify. */
+/** Returns example notification channels, which are commented out because the user has to choose and configure them. */
 function channelLines(): string[] {
   return [
     '# Where alerts go, and which service notices if the watchdog stops (docs/alerting.md). Try `proxmox-watchdog alerts test`.',
@@ -177,8 +177,8 @@ function nameByOutlet(outlet: string): string {
 }
 
 /**
- * Makes the host names unique. Two outlets with the same alias may be one machine's two power supplies or a mistake,
- * and only the owner can tell which.
+ * Makes the host names unique by appending the outlet number. Outlets with the same alias are not merged, because they
+ * may belong to different machines.
  */
 function uniqueNames(guesses: readonly HostGuess[]): HostGuess[] {
   const seen = new Set<string>()

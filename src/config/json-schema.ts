@@ -25,7 +25,10 @@ export type JsonSchema = {
   [other: string]: unknown
 }
 
-/** Returns the JSON Schema of the configuration file. Editors, the generated reference and suggestions use it. */
+/**
+ * Returns the JSON Schema of the configuration file. It is used by editors, for the generated documentation and to
+ * suggest corrections.
+ */
 export function configurationJsonSchema(registries: Registries): JsonSchema {
   const schema = z.toJSONSchema(configurationSchema(registries), {
     io: 'input',

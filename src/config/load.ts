@@ -22,7 +22,10 @@ import { explainMistakes } from './slips/explain.ts'
 import type { TextChecker } from './slips/find.ts'
 import { readDocument, type SourceDocument } from './yaml/document.ts'
 
-/** The file and the environment merged, before defaults are applied. Secrets are still references. */
+/**
+ * The merged settings from the file and the environment, before defaults are applied. Secrets are references, not
+ * values.
+ */
 export type RawConfiguration = { readonly data: Record<string, unknown>; readonly origins: Origins }
 
 export type LoadResult =
@@ -42,7 +45,7 @@ export type ConfigurationSource = {
   readonly env: Environment
 }
 
-/** Longer files are not searched for typing mistakes, since they are unlikely to be written by hand. */
+/** Files longer than this are not searched for typos, since they are unlikely to have been written by hand. */
 const MAX_DIAGNOSED_LENGTH = 64 * 1024
 
 /**

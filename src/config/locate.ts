@@ -8,7 +8,10 @@ export const SERVICE_FILE = '/etc/proxmox-watchdog/config.yaml'
 
 export const DEFAULT_CONFIG_FILES = ['./proxmox-watchdog.yaml', SERVICE_FILE] as const
 
-/** A `named` file must exist. A `usual` file is one that was found at a default path. */
+/**
+ * The result of looking for the configuration file. `named` means that the user specified the file, and `usual` means
+ * that it was found at a default path.
+ */
 export type LocatedFile =
   | { readonly how: 'named'; readonly file: string; readonly by: '--config' | typeof FILE_VARIABLE }
   | { readonly how: 'usual'; readonly file: string }
@@ -28,8 +31,8 @@ export function locateFile(
 }
 
 /**
- * Reports whether there is any configuration, valid or not. If there is, a start without arguments must not launch the
- * lab. A single configuration variable is enough.
+ * Reports whether there is any configuration, valid or not. A single environment variable is enough. `start` runs the
+ * simulated cluster only if there is none.
  */
 export function configurationPresence(
   env: Environment,

@@ -2,7 +2,10 @@ import { type ConfigFinding, describeUnknownName } from './checks/finding.ts'
 import type { ParsedFile } from './schema/configuration.ts'
 import { netconsole } from './schema/proxmox.ts'
 
-/** Fills in the default hosts of `nodes`, and enables the netconsole receiver if `nodes.witnesses` needs it. */
+/**
+ * Fills in the default for `nodes.hosts`, and enables the netconsole receiver if `nodes.witnesses` (crash logging) is
+ * set.
+ */
 export function resolveNodes(parsed: ParsedFile) {
   const { nodes } = parsed
   return {

@@ -44,7 +44,10 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
   })
 }
 
-/** Strips the settings from the probes. Hosts with the same probes share one list, since there may be thousands. */
+/**
+ * Returns the probes without their settings. Hosts with the same probes share one list to save memory, since there may
+ * be thousands of hosts.
+ */
 function withoutSettings(probes: readonly ProbeConfiguration[], known: Map<string, HostPolicy['channels']>) {
   const key = probes.map(({ name, proves }) => `${name} ${proves}`).join()
   const list = known.get(key) ?? probes.map(({ name, proves }) => ({ name, proves }))
@@ -52,14 +55,17 @@ function withoutSettings(probes: readonly ProbeConfiguration[], known: Map<strin
   return list
 }
 
-/** Returns the listed outlets, plus the unlisted ones that hosts use, which get the default power limit. */
+/**
+ * Returns the outlets listed in the file, plus any unlisted outlets that hosts are mapped to. The latter get the
+ * default power limit.
+ */
 function outletsOf(listed: PowerDeviceConfiguration['outlets'], refs: readonly DeviceRef[]): OutletPolicy[] {
   const outlets = new Map<string, OutletPolicy>(
     listed.map((outlet) => [outlet.outlet, exactly<OutletPolicy>()(outlet)]),
   )
   for (const ref of refs) {
     if (outlets.has(ref.outlet)) continue
-    // A device that is a single switch has no outlet to set a power limit on.
+    // A device that is a single switch, such as a BMC, has no outlets and therefore gets no power limit.
     const limit = ref.outlet === '' ? {} : { maxWatts: DEFAULT_MAX_WATTS }
     outlets.set(ref.outlet, { outlet: ref.outlet, protected: false, ...limit })
   }
@@ -67,8 +73,8 @@ function outletsOf(listed: PowerDeviceConfiguration['outlets'], refs: readonly D
 }
 
 /**
- * Hashes everything that determines which switch powers a host: level, device, driver, endpoint and outlet. The order
- * in the file, credentials, labels and limits do not affect the hash.
+ * Hashes everything that determines which switch powers a host: the device, driver, endpoint and outlet, and whether it
+ * is a fallback. The order in the file, credentials, labels and limits do not affect the hash.
  */
 function mappingHash(
   levels: readonly (readonly DeviceRef[])[],

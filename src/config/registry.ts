@@ -3,7 +3,7 @@ import type { ChannelDriver } from '../ports/notifier.ts'
 import type { PowerDriver } from '../ports/power-device.ts'
 import type { ProbeDriver } from '../ports/probe.ts'
 
-/** The drivers that a configuration may use, keyed by name. `app` supplies the real ones. */
+/** The drivers that a configuration may use, keyed by name. The `app` layer supplies the real drivers. */
 export type Registries = {
   readonly probes: Readonly<Record<string, ProbeDriver>>
   readonly drivers: Readonly<Record<string, PowerDriver>>

@@ -34,8 +34,8 @@ const withoutComment = (line: string) =>
   line.replace(/^([^"'#]*)#.*$/, (all, before: string) => (/(?:^|\s)$/.test(before) ? before : all))
 
 /**
- * Returns a message that locates the first character that is not valid UTF-8, or undefined if there is none. `lookedAt`
- * selects the part of each line to check.
+ * Returns an error message with the position of the first character that is not valid UTF-8, or undefined if there is
+ * none. The second argument selects the part of each line to check.
  */
 export function describeEncodingError(bytes: Uint8Array, lookedAt = (line: string) => line): string | undefined {
   // Latin-1 maps each byte to one character, so columns can be counted.

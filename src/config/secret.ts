@@ -2,7 +2,10 @@ import { readFileSync } from 'node:fs'
 import { formatPath, type Path } from './path.ts'
 import { decodeText } from './saved-text.ts'
 
-/** A secret value that is only available on request. It is either a reference or part of a secret URL. */
+/**
+ * A secret whose value must be requested explicitly. It refers to a file or environment variable, or is part of a
+ * secret URL.
+ */
 export interface Revealable {
   reveal(): string
 }
@@ -85,14 +88,14 @@ export class SecretMissing extends Error {
 }
 
 /**
- * The use of a secret determines which characters it may contain. `text` is a password, in which spaces are
- * significant. `header` is the value of an HTTP header. `token` goes into a header or URL and has no spaces.
+ * The kind of a secret, which determines the characters it may contain. `text` is a password, in which spaces are
+ * significant. `header` is the value of an HTTP header. `token` is used in a header or URL and has no spaces.
  */
 export type SecretForm = 'text' | 'header' | 'token'
 
 /**
- * The manifests use this placeholder for values that the owner must fill in. It is never accepted as an address or
- * secret.
+ * The deployment manifests use this placeholder for values that the user must fill in. It is never accepted as an
+ * address or secret.
  */
 export const PLACEHOLDER = 'REPLACE-ME'
 
@@ -100,7 +103,7 @@ const BYTE_ORDER_MARK = '\uFEFF'
 
 /**
  * Strips the byte order mark and the surrounding line breaks, which cannot be part of a typed password. Leading and
- * trailing spaces are stripped only if the form does not allow them.
+ * trailing spaces are stripped from tokens and headers, but kept in passwords.
  */
 function trimSecret(text: string, form: SecretForm): string {
   const marked = text.startsWith(BYTE_ORDER_MARK) ? text.slice(1) : text
@@ -109,8 +112,8 @@ function trimSecret(text: string, form: SecretForm): string {
 }
 
 /**
- * A probable mistake in a secret. `words` continues a sentence that starts with the secret's name, and never contains
- * any part of the secret.
+ * A probable mistake in a secret. `words` is the description that follows the secret's name in the message, and never
+ * contains any part of the secret.
  */
 export type SecretProblem = { readonly usable: boolean; readonly words: string; readonly remedy: string }
 

@@ -99,7 +99,7 @@ function keysInOrder(value: Record<string, unknown>, properties: Record<string, 
   return [...new Set(path.some((step) => typeof step === 'number') ? [...written, ...known] : [...known, ...written])]
 }
 
-/** Reports whether a key has no default worth showing. A section with its own keys is never considered empty here. */
+/** Reports whether a key's default is missing or empty. A section that has its own keys is never considered empty. */
 function isEmpty(schema: JsonSchema): boolean {
   if (schema.default === undefined) return true
   if (Array.isArray(schema.default)) return schema.default.length === 0

@@ -46,7 +46,10 @@ export const duration = (minMs = 0, maxMs = TEN_YEARS_MS) =>
 /** The error message for a secret that was given inline. The value itself is never shown. */
 export const SECRET_EXPECTED = 'a secret is given as { env: NAME } or { file: PATH }, never as the value itself'
 
-/** Matches the variable names that containers accept. Anything else is more likely the secret itself. */
+/**
+ * Matches the environment variable names that containers accept. Any other text is probably the secret itself, entered
+ * by mistake.
+ */
 const VARIABLE = /^[A-Za-z_.-][\w.-]*$/
 export const VARIABLE_EXPECTED = 'the name of an environment variable is expected, never the value itself'
 
@@ -118,7 +121,8 @@ export const networkAddress = () =>
     .refine(isNetworkAddress, ADDRESS_EXPECTED)
 
 /**
- * Rejects names such as `constructor` that exist on every JavaScript object, because state rows are looked up by name.
+ * Reports whether a name is safe as an object key. Names such as `constructor` are not, because they exist on every
+ * JavaScript object.
  */
 export function isUsableKey(name: string): boolean {
   return !(name in Object.prototype)

@@ -45,7 +45,7 @@ async function check(cli: Cli, file: string, options: Options): Promise<Exit> {
   const report = checkAlertmanager(source, { deadMan: options.deadMan, relays })
   const probed = options.probe === true ? await probe(report.model.webhooks) : []
   const findings = placed([...report.findings, ...probed], source)
-  // If the check found nothing, the file already has both relays and needs no new receiver.
+  // Print the sample receiver only if it is needed. A file without findings already sends its alerts to both relays.
   const wanted = relays.length > 0 || findings.length > 0 || options.json === true
   const receiver = wanted ? receiverText({ a: options.relayA, b: options.relayB }, options.deadMan) : undefined
   const { renderCheck, checkAsJson } = await import('../render/alertmanager.ts')

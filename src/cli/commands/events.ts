@@ -96,7 +96,7 @@ async function follow(
   return 'ok'
 }
 
-/** Returns the ID of the newest event. Following starts there if the filter has not matched any event yet. */
+/** Returns the ID of the newest event. `--follow` starts from this ID if the filter has not matched any event yet. */
 async function newestId(client: Client): Promise<number | undefined> {
   const reply = await client.call('events', { query: { limit: 1 } })
   return reply.ok ? (reply.value.events[0]?.id ?? 0) : undefined

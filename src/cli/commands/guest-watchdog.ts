@@ -14,7 +14,8 @@ export function guestWatchdogCommand(cli: Cli): Command {
       .option('--json', 'print JSON')
       .action(async (guest: string, _options, self: Command) => {
         const { runGuestWatchdog } = await import('../guest-watchdog.ts')
-        // The parent command `guests` also defines --cluster and --json, and consumes them in any position.
+        // The parent command `guests` also defines --cluster and --json and parses them first, so its options must be
+        // included.
         cli.end(await runGuestWatchdog(cli, verb, guest, self.optsWithGlobals()))
       })
   const system = () => new Option('--os <system>', 'print the lines to paste for this system').choices(GUEST_SYSTEMS)

@@ -68,8 +68,8 @@ async function check(cli: Cli, paths: readonly string[], options: Options): Prom
 }
 
 /**
- * Loads the `images` section only if `--config` is given. CI has no configuration, and a stray file must not be picked
- * up.
+ * Loads the `images` section only if `--config` is given, so that a CI job never picks up an unrelated configuration
+ * file.
  */
 async function configuredSettings(cli: Cli) {
   if (cli.globals().config === undefined) return { ok: true, settings: undefined } as const

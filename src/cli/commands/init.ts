@@ -104,11 +104,15 @@ function parseHost(text: string): Host {
   return { text, name: name.trim(), address, outlet }
 }
 
-/** Returns the device with its hosts. For a hub, it returns one device for each switch that powers a host. */
+/**
+ * Returns the power devices to write to the configuration. A smart home hub yields one device for each of its switches
+ * that powers a host.
+ */
 function devicesOf(cli: Cli, found: DeviceFound & { ok: true }, hosts: readonly Host[]): InitialDevice[] {
   const { identity, setup, section } = found
   const isHub = setup.hubSchema !== undefined
-  // One outlet and one host must belong together, except on a hub, whose only switch could control anything.
+  // A single host is assumed to be on the device's only outlet. This does not apply to a smart home hub, whose only
+  // switch could control anything.
   const isObvious = !isHub && identity.outlets.length === 1 && hosts.length === 1 && hosts[0]?.outlet === undefined
   const outlets = identity.outlets.map((outlet) => ({
     ...outlet,
@@ -133,7 +137,8 @@ function hostOn({ outlet, alias }: InitialOutlet, hosts: readonly Host[]): Host 
 }
 
 /**
- * Warns about a `--host` that matches no outlet. It is left out of the file, because only the owner knows its outlet.
+ * Warns about a `--host` that matches no outlet. The host is left out of the file, because only the user knows which
+ * outlet powers it.
  */
 function warnUnmatched(cli: Cli, { text, name, outlet }: Host, outlets: readonly InitialOutlet[]): void {
   if (outlets.some(({ host }) => host === name)) return

@@ -16,7 +16,8 @@ export function inventoryCommand(cli: Cli): Command {
 /** Prints the inventory for ansible-core's `script` plugin. `_meta` saves Ansible from making one call per host. */
 async function inventory(cli: Cli, only: string | undefined): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
-  // A lab is used only on request, because Ansible would connect to real machines with the same names as its guests.
+  // Use a simulated cluster only if `--lab` is given, because Ansible would connect to real machines that have the same
+  // names as the simulated guests.
   const found = await clientOf(cli, cli.globals().lab !== undefined)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('inventory', { timeoutMs: TIMEOUT_MS })

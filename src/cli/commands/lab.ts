@@ -21,10 +21,13 @@ const HOST_FAULTS = {
   shutdown: 'shut a host down cleanly',
 } as const
 
-/** All names in the lab are lowercase. */
+/** Arguments are converted to lowercase because all names in the simulated cluster are lowercase. */
 const inLowerCase = (name: string) => name.toLowerCase()
 
-/** Defines `lab`, which runs the lab. Its subcommands inject faults into a lab that is running in another terminal. */
+/**
+ * Defines the `lab` command, which runs a simulated cluster. Its subcommands inject faults into a simulation that is
+ * running in another terminal.
+ */
 export function labCommand(cli: Cli): Command {
   const lab = new Command('lab')
     .description('run the real watchdog against a simulated cluster and power strip')

@@ -60,10 +60,10 @@ async function featuresOf(cli: Cli, given: string | undefined) {
   const { isFeature, PROXMOX_FEATURES } = await import('../../core/audit/access/features.ts')
   const among = (names: readonly string[]) => ({
     ok: true as const,
-    // Every other feature depends on `views`.
+    // The `views` feature (read access) is always included, because every other feature depends on it.
     list: PROXMOX_FEATURES.filter((each) => each === 'views' || names.includes(each)),
   })
-  // These features allow reading files and running commands as root in VMs, so `all` does not include them.
+  // These features allow reading files and running commands as root in VMs, so `--features all` does not include them.
   const inGuests = ['guest-resets', 'guest-watchdog']
   if (given === 'all') return among(PROXMOX_FEATURES.filter((feature) => !inGuests.includes(feature)))
   if (given === undefined) return among(await configuredFeatures(cli))

@@ -4,7 +4,10 @@ import type { Exit } from '../exit-codes.ts'
 import { startLabRun } from './lab.ts'
 import { run } from './run.ts'
 
-/** Defines the command behind `npm start`. It runs the watchdog, or the lab if there is no configuration at all. */
+/**
+ * Defines the command behind `npm start`. It runs the watchdog, or a simulated cluster if there is no configuration at
+ * all.
+ */
 export function startCommand(cli: Cli): Command {
   return new Command('start')
     .description('run the watchdog if a file or the environment configures it; otherwise start the lab')

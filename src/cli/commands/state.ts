@@ -33,7 +33,9 @@ async function backup(cli: Cli, file: string): Promise<Exit> {
   return 'ok'
 }
 
-/** These are the files of the state directory that a new machine needs besides the state itself. */
+/**
+ * The files in the state directory that a backup does not include, but that are needed to restore it on a new machine.
+ */
 const OTHER_STATE_FILES = {
   'accounts.sqlite': 'users and API tokens',
   known_hosts: 'the SSH host keys of the nodes',

@@ -23,7 +23,7 @@ export function updatesCommand(cli: Cli): Command {
       .description(description)
       .action(async (flags: UpdateFlags) => {
         const only = flags.only?.flatMap((each) => each.split(/[\s,]+/)).filter(Boolean)
-        // An empty variable in a script must never mean every host.
+        // Reject an empty `--only`, so that an unset variable in a script cannot select every host.
         if (only?.length === 0)
           return cli.end(fail(cli, { exit: 'usage', sentence: '--only needs at least one host.' }))
         const [{ clientOf }, commands] = await Promise.all([import('../client.ts'), import('../updates.ts')])

@@ -137,7 +137,10 @@ function addControlCommands(ups: Command, cli: Cli): void {
     })
 }
 
-/** Returns the UPS name in its configured case. If no watchdog is running, the command reports that later. */
+/**
+ * Returns the UPS name as it is spelled in the configuration. If the watchdog is not running, the name is returned
+ * unchanged and the command reports the error later.
+ */
 async function resolveUpsName(cli: Cli, given: string | undefined): Promise<string | undefined> {
   if (given === undefined) return undefined
   const { clientOf } = await import('../client.ts')

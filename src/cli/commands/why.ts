@@ -11,7 +11,7 @@ type Options = {
   readonly netconsole?: string
 }
 
-/** The watchdog may have to investigate the reboot first. */
+/** The timeout is long because the watchdog may have to analyze the reboot before it can respond. */
 const TIMEOUT_MS = 30_000
 
 const EPILOGUE = `
@@ -68,7 +68,7 @@ async function explainFromWatchdog(cli: Cli, given: string, { boot, json }: Opti
     return found.client.call('reboots', { node, query, timeoutMs: TIMEOUT_MS })
   }
   const all = await call({})
-  // If the reboot is not in the list, request it by number to get the watchdog's own explanation.
+  // If the reboot is not in the list, request it by number so that the watchdog's response explains why.
   const reply = all.ok && !all.value.reboots.some((each) => each.boot === boot) ? await call({ boot }) : all
   if (!reply.ok) return fail(cli, reply)
   const reboot = reply.value.reboots.find((each) => each.boot === boot)

@@ -94,7 +94,7 @@ export class JournalEntryDecoder {
     for (let index = 7; index >= 0; index -= 1) length = length * 256 + binary.text.charCodeAt(index)
     // The value is followed by a newline.
     if (binary.text.length <= 8 + length) {
-      // A huge value such as a core dump is truncated, and its length is reduced by the bytes that were dropped.
+      // Truncate a huge value, such as a core dump, and subtract the dropped bytes from its length prefix.
       const over = binary.text.length - 8 - MAX_VALUE
       if (over > 0) binary.text = `${lengthBytes(length - over)}${binary.text.slice(8, 8 + MAX_VALUE)}`
       return []
@@ -129,12 +129,13 @@ export class JournalEntryDecoder {
     const of = (name: string) => fields.get(name)
     const at = Number(of('__REALTIME_TIMESTAMP')) / 1000
     const stamp = this.#stamp ?? (at > 0 && at < 8e15 ? new Date(at).toISOString() : undefined)
-    // Only the first line of a message is kept. journalctl also prints the others separately.
+    // Only the first line of a multi-line message is kept, since journalctl's text formats print the others as separate
+    // lines.
     const message = of('MESSAGE')?.split('\n', 1)[0]
     if (stamp === undefined || message === undefined) return []
     const pid = of('_PID') ?? of('SYSLOG_PID')
     const speaker = of('SYSLOG_IDENTIFIER') ?? of('_COMM')
-    // With --output-fields=MESSAGE the source is unknown, so a full journal line cannot be built.
+    // With --output-fields=MESSAGE the entry has no program name, so only the bare message can be returned.
     if (speaker === undefined) return [message]
     const by = `${speaker}${pid === undefined ? '' : `[${pid}]`}`
     const line = `${stamp} ${of('_HOSTNAME') ?? 'localhost'} ${by}: ${message}`
@@ -145,7 +146,9 @@ export class JournalEntryDecoder {
   }
 }
 
-/** Stores a field. The first value wins, so that later lines of a multi-line message cannot pose as fields. */
+/**
+ * Stores a field unless it is already set, so that later lines of a multi-line message cannot overwrite real fields.
+ */
 function setField(fields: Fields, name: string, value: string): void {
   if (NEEDED_FIELDS.has(name) && !fields.has(name)) fields.set(name, decodeLine(value.slice(0, MAX_VALUE)))
 }

@@ -8,7 +8,10 @@ import { JournalEntryDecoder } from './entries.ts'
 import { BinaryFileError, decodeLine, rawLines } from './raw-lines.ts'
 
 export type RebootFiles = {
-  /** The journal of the boot that ended, or `-` for standard input. If it has several boots, the last two are used. */
+  /**
+   * The journal of the boot that ended, or `-` for standard input. If the journal contains several boots, the last two
+   * are used.
+   */
   readonly journal: string
   /** The journal of the following boot. */
   readonly current?: string
@@ -23,7 +26,7 @@ const REMEDY = 'Write it with LC_ALL=C journalctl -b -1 -o short-iso-precise.'
 
 /**
  * Determines the cause of a reboot from log files of any size, in any format that journalctl, rsyslog or dmesg writes.
- * Unreadable input is an error and never leads to a guess.
+ * It returns an error rather than guessing if the input cannot be parsed.
  */
 export async function analyzeRebootFiles(
   files: RebootFiles,
@@ -47,7 +50,7 @@ export async function analyzeRebootFiles(
   const isLast = previous === boots.at(-1)
   const name = node ?? hostOf(previous) ?? hostOf(next ?? []) ?? 'the node'
   const ofKernel = previous.every(({ identifier }) => identifier === 'kernel')
-  // dmesg output comes from the current boot, and its first lines carry the evidence about the previous one.
+  // dmesg output comes from the current boot, so evidence about the previous boot can only be in its first lines.
   const begin = next ?? (ofKernel && hostOf(previous) === undefined ? previous : undefined)
   const verdict = classifyReboot({
     node: name,
@@ -76,8 +79,8 @@ const record = (lines: readonly JournalLine[], endMissing: boolean): BootRecord 
 }
 
 /**
- * A journal whose last line is more recent than this belongs to a running boot. No machine reboots and exports its
- * journal that quickly, and logging in to export it adds a line.
+ * A journal whose last line is younger than this is assumed to belong to a boot that is still running. No machine
+ * reboots and exports its journal that quickly.
  */
 const LIVE_JOURNAL_AGE_MS = 60_000
 
@@ -85,7 +88,8 @@ function isLiveJournal(lines: readonly JournalLine[], now: Date): boolean {
   const last = lines.at(-1)
   if (last?.host === undefined) return false
   const local = new Date(now.getTime() - now.getTimezoneOffset() * 60_000)
-  // The short format has no year. Both formats use the time zone of the source machine, assumed to be ours or UTC.
+  // journalctl's short format has no year, so both formats are tried. The journal's time zone is assumed to be either
+  // this machine's or UTC.
   const moments = [now, local].flatMap((date) => {
     const short = `${date.toUTCString().slice(8, 11)} ${date.toISOString().slice(8, 10)} ${date.toISOString().slice(11, 19)}`
     return [parseLine(`${date.toISOString()} x y: `), parseLine(`${short} x y: `)]
@@ -104,7 +108,7 @@ type Journal = {
   readonly isCut: boolean
 }
 
-/** Matches a pager's status text, which may be on its own line or glued to the start of the next one. */
+/** Matches a pager's status text, which may be on its own line or at the start of the next log line. */
 const PAGER = /^(?:lines \d+-\d+(?:\/\d+)?(?: \(END\)| \d+%)?|\(END\))(?: +|$)/
 const PAGER_IN_THE_MIDDLE = /^lines \d+-\d+(?:\/\d+)?(?: \d+%)?$/
 
@@ -177,7 +181,7 @@ function isTruncatedByPager(lines: readonly JournalLine[]): boolean {
 }
 
 const OUT_OF_ORDER_MESSAGE = 'an older part after a newer one: put the oldest file first (cat syslog.1 syslog)'
-/** A clock correction after boot is assumed to be smaller than this. */
+/** The clock is assumed to be corrected by less than this amount after a boot. */
 const MAX_CLOCK_CORRECTION_MS = 12 * 3_600_000
 
 function isInOrder(boots: readonly (readonly JournalLine[])[]): boolean {
@@ -190,7 +194,7 @@ function isInOrder(boots: readonly (readonly JournalLine[])[]): boolean {
 
 const shortened = (text: string) => (text.length > 80 ? `${text.slice(0, 79)}…` : text)
 
-/** Only the end of a netconsole log matters. */
+/** Only this many lines from the end of a netconsole log are kept, since earlier ones do not explain the reboot. */
 const MAX_LINES = 10_000
 
 async function newestLines(file: string): Promise<Result<{ lines: readonly string[] }>> {
@@ -203,7 +207,7 @@ async function newestLines(file: string): Promise<Result<{ lines: readonly strin
   return read.ok ? { ok: true, lines } : read
 }
 
-/** Passes each line of a file to `take`. `cut` is the text after the last newline. */
+/** Calls `take` for each line of a file, and returns any text after the last newline as `cut`. */
 async function forEachLine(file: string, take: (line: string) => void): Promise<Result<{ cut: string }>> {
   let cut = ''
   try {

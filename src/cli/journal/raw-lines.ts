@@ -5,7 +5,7 @@ import { createGunzip } from 'node:zlib'
 export class BinaryFileError extends Error {}
 
 const CHUNK_BYTES = 256 * 1024
-/** Longer lines are truncated. A single JSON entry may contain a whole core dump. */
+/** Lines longer than this are truncated, because a single JSON entry may contain a whole core dump. */
 const MAX_LINE = 1024 * 1024
 
 /** Binary formats, identified by their magic bytes. */
@@ -18,7 +18,7 @@ const BINARY_FORMATS: readonly (readonly [string, (file: string) => string])[] =
 
 /**
  * Streams the lines of a file (`-` for standard input) in batches, using bounded memory. Each character is one raw
- * byte, and `decoded` converts a line to text. `ending` is called at the end with the text after the last newline.
+ * byte, and `decodeLine` converts a line to text. `ending` is called at the end with the text after the last newline.
  * Throws if the file is not text or cannot be read.
  */
 export async function* rawLines(file: string, ending: (cut: string) => void): AsyncGenerator<readonly string[]> {

@@ -10,10 +10,11 @@ import { affectsTarget, Progress, type SwitchAction, type SwitchTarget, subjectO
 
 const POLL_INTERVAL_MS = 500
 /**
- * After this many polls without a power operation, an outlet that is already in the requested state counts as success.
+ * If no power operation has appeared after this many polls and the outlet is already in the requested state, the
+ * command succeeds.
  */
 const IDLE_POLLS_UNTIL_DONE = 3
-/** After this many polls without a power operation, the outcome is reported as unknown. */
+/** If no power operation has appeared after this many polls, the command reports an unknown outcome. */
 const MAX_IDLE_POLLS = 20
 
 export type FollowedOrder = {
@@ -66,7 +67,8 @@ export async function followOrder(cli: Cli, client: Client, followed: FollowedOr
 }
 
 /**
- * Fetches the status before the events, so that the events include the end of any operation missing from the status.
+ * Fetches the status and then the events. In this order, an operation that has disappeared from the status always has
+ * its final event in the list.
  */
 async function pollStatusAndEvents(client: Client, after: number) {
   const status = await client.call('status')

@@ -24,12 +24,15 @@ export function subjectOf(status: Status, name: string): SwitchTarget | undefine
   return outlet === undefined ? undefined : { target, host: outlet.host, outlets: [outlet] }
 }
 
-/** Reports whether a power operation affects the subject, under any of its names. */
+/** Reports whether a power operation affects the given host or outlet. */
 export function affectsTarget(operation: Pick<Operation, 'target'>, subject: SwitchTarget): boolean {
   return isAbout(operation.target, subject)
 }
 
-/** The watchdog treats a host's only outlet as the host itself, so it may report either name. */
+/**
+ * Compares against both the host name and the outlet name, because the watchdog may use either for a host with one
+ * outlet.
+ */
 function isAbout(target: string | undefined, subject: SwitchTarget): boolean {
   return (
     target !== undefined &&
@@ -60,7 +63,10 @@ const EXIT_BY_EVENT: Readonly<Record<SwitchAction, Readonly<Record<string, Exit>
   },
 }
 
-/** Tracks the progress of one request. It must receive events in ID order, and leaves timeouts to the caller. */
+/**
+ * Tracks the progress of one request to switch power. Events must be passed in ID order, and the caller handles
+ * timeouts.
+ */
 export class Progress {
   readonly #subject: SwitchTarget
   readonly #wanted: SwitchAction
@@ -74,7 +80,10 @@ export class Progress {
     if (operation !== undefined) this.#operations.add(operation)
   }
 
-  /** Attributes an operation from the status to this request. That is safe because a target has only one at a time. */
+  /**
+   * Associates a running power operation with this request. This is safe because a host or outlet has only one
+   * operation at a time.
+   */
   adopt(operation: string): void {
     this.#operations.add(operation)
   }
@@ -89,7 +98,7 @@ export class Progress {
     if (!ours) return false
     if (event.code === 'mapping-suspect') this.#suspect = true
     const end = EXIT_BY_EVENT[this.#wanted][event.code]
-    // A fallback restarts the operation after a failure, so the last outcome wins.
+    // After a failure, the operation may start again on a fallback device, so only the last outcome counts.
     if (end !== undefined) this.exit = this.#suspect && end !== 'ok' ? 'unproven' : end
     if (event.code === 'cycle-fallback' || event.code === 'cycle-planned') this.exit = undefined
     return true

@@ -21,7 +21,7 @@ const ALERT_STYLE: Readonly<Record<Alert['severity'], Style | undefined>> = {
   emergency: 'red',
 }
 
-/** Summaries come from other systems and can be very long. */
+/** Alert summaries are truncated to this length, because they come from other systems and can be very long. */
 const MAX_SUMMARY = 100
 
 const COLUMNS = [
@@ -189,7 +189,7 @@ export function silencesTable(silences: readonly Silence[], canvas: Canvas): str
 const PROOFS = { accepted: 'accepted', 'read-back': 'read back', returned: 'came back' } as const
 const MAX_SENTENCE = 120
 
-/** Renders the result of a drill or test for each channel, with its latency and proof of delivery. */
+/** Renders the result of a test alert for each channel, with its latency and proof of delivery. */
 export function drillResultsTable(legs: readonly DrillLeg[], canvas: Canvas): string[] {
   const columns = [
     { title: 'CHANNEL' },

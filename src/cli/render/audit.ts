@@ -37,7 +37,7 @@ function groupLines(those: readonly AuditFinding[], { paint, columns }: Canvas, 
     )
   })
   if (severity === 'info' && !all) return titles
-  // Remedies can differ within a group because they may name the node.
+  // Findings with the same explanation can have different remedies, because a remedy may include the node name.
   const remedies = new Set(those.map(({ remedy }) => remedy))
   return [
     ...titles,

@@ -61,7 +61,10 @@ function summaryLines({ quorum, ha, ceph, guests, troubles: listed }: Cluster, {
   return lines.map(([title, words]) => wrap(`  ${title.padEnd(width)}  ${words}`, columns, indent))
 }
 
-/** If more sections than this are unreadable, the node is probably down, so they are counted instead of listed. */
+/**
+ * If more than this many API sections of a node cannot be read, the node is probably down, so only their number is
+ * shown.
+ */
 const MAX_SECTIONS = 4
 
 /**
@@ -101,7 +104,10 @@ const COLUMNS = [
   { title: 'REMARKS', prose: true },
 ] as const
 
-/** Renders one row per node, offline nodes first. Each row shows the peers' view and the node's own. */
+/**
+ * Renders one row per node, offline nodes first. Each row shows the node's state as reported by the other nodes and by
+ * the node itself.
+ */
 function nodeTable({ nodes }: Cluster, canvas: Canvas): string[] {
   const rank = ({ online }: ClusterNode) => (online === false ? 0 : online === null ? 1 : 2)
   const ordered = nodes.toSorted((a, b) => rank(a) - rank(b))
@@ -130,7 +136,7 @@ function stateOf({ online, inMaintenance }: ClusterNode): Cell {
   return inMaintenance ? { text: 'maintenance', style: 'yellow' } : { text: 'online', style: 'green' }
 }
 
-/** Lists which peers see the node and which do not. The cell is empty if all of them do. */
+/** Lists which other nodes see this node as online and which do not. The cell is empty if all of them do. */
 function seenBy({ seenBy: seers, notSeenBy }: ClusterNode): Cell {
   if (seers.length + notSeenBy.length === 0) return 'unknown'
   if (notSeenBy.length === 0) return ''
@@ -192,7 +198,10 @@ function storageTable({ storages }: Cluster, canvas: Canvas): string[] {
   return table(columns, ordered.map(storageRow), canvas)
 }
 
-/** Returns the usage in tenths. The rounding keeps similarly full storages in their original order. */
+/**
+ * Returns the storage usage rounded to tenths, so that sorting keeps storages with similar usage in their original
+ * order.
+ */
 function ratioOf(those: readonly ClusterStorage[]): number {
   return Math.max(
     ...those.map(({ usedBytes, totalBytes }) => (totalBytes === 0 ? 0 : Math.round((10 * usedBytes) / totalBytes))),

@@ -4,7 +4,7 @@ import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { SEVERITY_STYLE, sanitizeLine } from '../text/paint.ts'
 
-/** A narrower terminal has too little room for the message next to the other columns. */
+/** The minimum terminal width at which an event's message fits next to its time, severity and code. */
 const MIN_WIDE_LAYOUT_COLUMNS = 110
 
 /**

@@ -10,7 +10,10 @@ import { operationLines } from './power.ts'
 
 const RESULT_STYLE = { life: 'green', silence: 'red', 'probe-broken': 'yellow' } as const
 
-/** Renders a host's verdict and next step, followed by the guards, evidence and power state behind them. */
+/**
+ * Renders a host's state and the next step, followed by the blocking guards, probe results and power state that explain
+ * them.
+ */
 export function renderExplanation(report: HostReport, canvas: Canvas, allGuards = false): string {
   const { paint, columns } = canvas
   const inside = { paint, columns: columns === 0 ? 0 : columns - 2 }

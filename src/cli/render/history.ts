@@ -7,7 +7,7 @@ import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
 
 export type HistoryCanvas = Canvas & {
-  /** Draws the chart in ASCII instead of block characters. */
+  /** If true, the chart is drawn in ASCII instead of block characters. */
   readonly plain: boolean
   /** The time given with `--at`. */
   readonly atMs?: number
@@ -96,7 +96,7 @@ function remarks({ reaches, firstDataS, missing, lines }: History): string[] {
 const BLOCKS = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█']
 const PLAIN = [' ', '.', ':', '#']
 const HEIGHT = 8
-/** Charts are lower if several series share the screen. */
+/** The chart height to use if several series are shown at once. */
 const LOW_HEIGHT = 5
 const MIN_WIDTH = 12
 const MAX_WIDTH = 160

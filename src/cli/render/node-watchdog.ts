@@ -5,7 +5,10 @@ import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
 import { findingLines } from './audit.ts'
 
-/** Renders a node's watchdog: which process holds and feeds it, any pending request, and the risks. */
+/**
+ * Renders the status of a node's watchdog device, including which process keeps it alive, any pending request, and the
+ * risks.
+ */
 export function renderNodeWatchdog(status: NodeWatchdogStatusResponse, canvas: Canvas): string {
   const { paint, columns } = canvas
   const title = `${sanitizeLine(status.node)} in cluster ${sanitizeLine(status.cluster)}`

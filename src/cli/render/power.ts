@@ -36,7 +36,10 @@ export function stateStyle(state: Outlet['state']): Style {
   return state === 'on' ? 'green' : state === 'off' ? 'red' : 'yellow'
 }
 
-/** Renders each device's reachability, whether it matches its pinned identity, and the faults of its outlets. */
+/**
+ * Renders each power device's reachability, whether its identity matches the recorded one, and the faults of its
+ * outlets.
+ */
 export function deviceLines(devices: readonly Device[], { paint, columns }: Canvas): string[] {
   const width = Math.max(0, ...devices.map(({ name }) => name.length))
   return devices.flatMap((device) => {

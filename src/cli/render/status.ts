@@ -22,7 +22,10 @@ import { deviceLines, operationLines } from './power.ts'
 
 export type { Canvas } from '../text/canvas.ts'
 
-/** Further problems appear in the tables below, or in `cluster` and `ups status`. */
+/**
+ * The number of problems listed at the top. The others appear in the tables below, or in the output of `cluster` and
+ * `ups status`.
+ */
 const MAX_SHOWN_PROBLEMS = 5
 
 /**
@@ -66,7 +69,10 @@ function siteLines(status: Status, { paint, columns }: Canvas): string[] {
   return all.length > MAX_SHOWN_PROBLEMS ? [...shown, `and ${all.length - MAX_SHOWN_PROBLEMS} more`] : shown
 }
 
-/** Derives the problems from the host verdicts, because an older watchdog does not send `troubles`. */
+/**
+ * Derives the list of problems from the state of each host, because older versions of the watchdog do not send that
+ * list.
+ */
 function hostsNotUp(hosts: readonly Host[]): NonNullable<Status['troubles']> {
   return hosts
     .filter(({ verdict }) => verdict !== 'up')
@@ -175,7 +181,7 @@ function needsAttention({ reachable, identityOk, faults }: Status['devices'][num
   return reachable !== true || identityOk === false || faults !== undefined
 }
 
-/** Lists the outlets without a host that need attention. `outlets list` shows all of them. */
+/** Lists the outlets that are not mapped to a host and need attention. `outlets list` shows all outlets. */
 function otherOutlets(status: Status, paint: Paint): string[] {
   const odd = status.otherOutlets.flatMap((outlet) => {
     const says = outletRemarks({ ...outlet, protected: false })
@@ -189,7 +195,7 @@ function otherOutlets(status: Status, paint: Paint): string[] {
   })
 }
 
-/** These lines are reserved for the section title and the shell prompt. */
+/** The number of terminal lines reserved for the section title and the shell prompt. */
 const RESERVED_LINES = 2
 
 /** Renders the latest events. A terminal shows the newest first, and only as many as fit without scrolling. */

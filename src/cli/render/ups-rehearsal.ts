@@ -9,7 +9,7 @@ const MARKS = {
   failed: { mark: 'no  ', style: 'red' },
 } as const
 
-/** Renders the results of the rehearsal's checks, grouped by subject. */
+/** Renders the results of the `ups rehearse` checks, grouped by the component that was checked. */
 export function renderRehearsal(parts: readonly RehearsedPart[], { paint, columns }: Canvas): string {
   const about = [...new Set(parts.map((part) => part.about))]
   const failed = parts.filter(({ result }) => result === 'failed').length

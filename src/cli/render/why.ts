@@ -12,7 +12,10 @@ import { table } from '../text/table.ts'
 /** At most this many earlier reboots are listed. */
 const MAX_EARLIER = 5
 
-/** Renders the cause of a reboot with its confidence, the evidence, the alternative causes and the missing evidence. */
+/**
+ * Renders the cause of a reboot, the confidence in it, the supporting log lines, other possible causes and any missing
+ * evidence.
+ */
 export function renderWhy({ cluster, node, host, reboots }: Reboots, boot: number, canvas: Canvas): string {
   const reboot = reboots.find((each) => each.boot === boot)
   const { paint } = canvas
@@ -25,7 +28,7 @@ export function renderWhy({ cluster, node, host, reboots }: Reboots, boot: numbe
   return wrapLines(parts.join('\n\n'), canvas.columns)
 }
 
-/** Renders a verdict that was derived from log files, for which the time of the reboot is unknown. */
+/** Renders the cause of a reboot that was determined from log files. The time of the reboot is unknown in this case. */
 export function renderVerdict(node: string, verdict: RebootVerdictReport, canvas: Canvas): string {
   const parts = [
     `${canvas.paint('bold', sanitizeLine(node))}, from the given files`,

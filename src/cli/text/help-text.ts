@@ -1,6 +1,9 @@
 import { widthOf, wrap } from '../../core/layout.ts'
 
-/** Help texts are wrapped at 120 columns in the source, so a line this long is assumed to continue on the next. */
+/**
+ * Help texts are wrapped at 120 columns in the source, so a line of at least this length is assumed to continue on the
+ * next line.
+ */
 const MIN_FULL_LINE = 90
 
 /** Reflows a help text for the terminal. Paragraphs are rewrapped, and examples keep their own lines. */

@@ -12,22 +12,22 @@ export type Column = {
   /** Marks a column of free text, which is wrapped in place or moved below its row. */
   readonly prose?: boolean
   /**
-   * Allows the column to be dropped if the table is too wide, highest value first. Its red or yellow cells then appear
-   * below their row.
+   * Allows the column to be dropped if the table is too wide. Columns with higher values are dropped first, and their
+   * red or yellow cells are shown below the row instead.
    */
   readonly spare?: number
 }
 
 const GAP = '  '
 const OVERFLOW_INDENT = '    '
-/** Free text is moved below its row if it would get fewer columns than this. */
+/** Free text is moved below its row if fewer than this many characters would fit in its column. */
 const MIN_PROSE_WIDTH = 28
 
 type VisibleColumn = { readonly index: number; readonly width: number }
 
 /**
- * Renders a table with aligned columns that fits the canvas, omitting empty columns. If `canvas` is only a `Paint`, the
- * width is unlimited.
+ * Renders a table with aligned columns that fits the terminal width, omitting empty columns. If `canvas` is just a
+ * colouring function, the width is unlimited.
  */
 export function table(
   columns: readonly Column[],
@@ -63,8 +63,8 @@ const totalOf = (shown: readonly VisibleColumn[]) =>
   shown.reduce((sum, { width }) => sum + width, GAP.length * Math.max(0, shown.length - 1))
 
 /**
- * Chooses the columns to show. Free text is narrowed or moved first, since that loses nothing. Then optional columns
- * are dropped.
+ * Chooses the columns to show. Free text is wrapped or moved below its row first, since no information is lost that
+ * way. Then optional columns are dropped.
  */
 function layOut(columns: readonly Column[], used: readonly VisibleColumn[], room: number) {
   if (room === 0 || totalOf(used) <= room) return { shown: used, below: [] }

@@ -13,8 +13,7 @@ import { canvasOf } from '../text/canvas.ts'
 export type PlanOptions = AssumptionOptions & { readonly json?: boolean }
 
 /**
- * Implements `ups plan`, which runs the real decision code on the current or an exported situation and prints the
- * timeline.
+ * Implements `ups plan`, which simulates a power failure from the current or an exported state and prints the timeline.
  */
 export async function planPowerFailure(cli: Cli, given: string | undefined, supposed: PlanOptions): Promise<Exit> {
   const { file, options } = given === undefined ? splitFileFromOptions(supposed) : { file: given, options: supposed }
@@ -31,7 +30,7 @@ export async function planPowerFailure(cli: Cli, given: string | undefined, supp
   return plan.exit
 }
 
-/** Recovers the file argument from `--ups rack now.json`, where the variadic option has consumed it. */
+/** Extracts the file argument from `--ups rack now.json`, where the variadic `--ups` option has consumed it. */
 function splitFileFromOptions(options: PlanOptions): { readonly file?: string; readonly options: PlanOptions } {
   const names = options.ups ?? []
   const last = names.at(-1)
@@ -78,7 +77,10 @@ export type PlanForecast = {
   readonly ok: true
   readonly forecast: Forecast
   readonly risks: readonly PlanRisk[]
-  /** The exit status is `no` if the plan has a serious risk or a host would lose power while running. */
+  /**
+   * The exit status, which is `no` (exit code 1) if the plan has a serious risk or a host would lose power while
+   * running.
+   */
   readonly exit: 'ok' | 'no'
 }
 
@@ -106,13 +108,13 @@ type AssumptionOptions = {
   readonly runtime?: string
 }
 
-/** Fetches the current situation from the running watchdog. */
+/** Fetches a snapshot of the current state from the running watchdog. */
 async function exportSituation(client: Client): Promise<Result<{ situation: Situation }, CliFailure>> {
   const reply = await client.call('export')
   return reply.ok ? validateSituation(reply.value, 'The watchdog’s export') : reply
 }
 
-/** Reads a situation from a file written by `state export`. */
+/** Reads a state snapshot from a file written by `state export`. */
 async function situationInFile(file: string): Promise<Result<{ situation: Situation }, CliFailure>> {
   const { readFileSync } = await import('node:fs')
   const { decodeText } = await import('../../config/saved-text.ts')
@@ -132,7 +134,7 @@ async function validateSituation(value: unknown, what: string): Promise<Result<{
   return { ok: false, exit: 'no', sentence }
 }
 
-/** Validates the options and converts them to the assumptions of the forecast. */
+/** Validates the command-line options and converts them to the parameters of the simulated power failure. */
 async function parseAssumptions(
   { ups, mainsBackAfter, runtime }: AssumptionOptions,
   known: readonly string[],

@@ -1,7 +1,7 @@
 import type { Path } from '../path.ts'
 import { closestMatch } from '../problems/nearest.ts'
 
-/** A conflict between two parts of the configuration. `first` is the path of the other part. */
+/** A conflict between two parts of the configuration. `path` locates one part, and `first` locates the other. */
 export type ConfigFinding = {
   readonly path: Path
   readonly first?: Path
@@ -12,8 +12,8 @@ export type ConfigFinding = {
 }
 
 /**
- * Describes a reference to an unknown name. It suggests the closest match, or lists the known names and the section to
- * add it to.
+ * Builds the error message for an unknown name. The message suggests the closest match, or lists the known names and
+ * the section where a new one can be added.
  */
 export function describeUnknownName(
   what: string,

@@ -30,7 +30,10 @@ function findDuplicateNames(entries: readonly NamedEntry[], what: string, field 
   return findDuplicateKeys(named, (name) => `there are two ${what}s called ${name}`, field)
 }
 
-/** Events and evidence identify both hosts and references by name, so the two must not share one. */
+/**
+ * Finds reference targets that have the same name as a host. Events and probe results identify both by name, so the
+ * names must differ.
+ */
 function referencesNamedLikeHosts({ hosts, references }: ConfigOutline): ConfigFinding[] {
   return references.flatMap(({ name, path }) => {
     const host = hosts.find((other) => other.name === name)

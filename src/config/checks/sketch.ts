@@ -2,8 +2,8 @@ import { isRecord } from '../../core/json.ts'
 import { listOf, type Path } from '../path.ts'
 
 /**
- * The names and cross-references in a configuration. They are taken from the unvalidated data, so that a typo elsewhere
- * in the file does not hide that two hosts share an outlet.
+ * The names and cross-references in a configuration. They are taken from the unvalidated data, so that conflicts such
+ * as a shared outlet are found even if the file has other errors.
  */
 export type ConfigOutline = {
   readonly hosts: readonly HostOutline[]
@@ -11,7 +11,7 @@ export type ConfigOutline = {
   readonly references: readonly NamedEntry[]
   readonly channels: readonly NamedEntry[]
   readonly receivers: readonly NamedEntry[]
-  /** The channel names used in receiver chains. `routed` holds the receiver names used in routes. */
+  /** The channel names that receivers refer to. `routed` holds the receiver names that routes refer to. */
   readonly chains: readonly NameReference[]
   readonly routed: readonly NameReference[]
   readonly heartbeats: readonly NamedEntry[]

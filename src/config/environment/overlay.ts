@@ -67,8 +67,8 @@ class Overlay {
 
   /** Checks that the variables are complete when there is no file. An incomplete set would leave hosts unprotected. */
   standAlone(given: readonly VariableName[]): void {
-    // The schema validates the mode later. MODE is ignored when there is a file, because such a common name may belong
-    // to another program.
+    // The schema validates the mode later. The MODE variable is ignored when there is a file, because it may have been
+    // set for another program.
     const mode = readVariable(this.#env, 'MODE')
     this.root.mode = mode ?? 'act'
     this.#origins.set(['mode'], mode === undefined ? ENVIRONMENT : 'MODE')
@@ -90,7 +90,8 @@ class Overlay {
   }
 
   /**
-   * Rejects placeholders left in a manifest, which would otherwise monitor no host or poll a strip that does not exist.
+   * Rejects placeholder values left over from a deployment manifest. Otherwise the watchdog would monitor no hosts or
+   * poll a power strip that does not exist.
    */
   placeholders(given: readonly VariableName[]): void {
     for (const name of given.filter((name) => readVariable(this.#env, name) === PLACEHOLDER)) {
@@ -117,7 +118,7 @@ class Overlay {
       return
     }
     const present = this.root[section] ?? {}
-    // The schema reports a section that is not a map as an error in the file.
+    // If the section is not a map, leave it unchanged so that schema validation reports the error.
     if (!isRecord(present)) return
     this.root[section] = { ...present, [key]: value }
     this.#origins.set([section, key], name)
@@ -130,7 +131,8 @@ class Overlay {
     const found = devices.flatMap((device, index) => (isRecord(device) && device.driver === 'kasa' ? [index] : []))
     const nameAt = (index: number) => nameOf(devices[index], DEFAULT_STRIP_NAME)
     if (wanted.length > 0 && found.length > 1) {
-      // The account variables may be set in the shell for `discover`, so only KASA_IP is ambiguous.
+      // Only KASA_IP is an error here, because KASA_USERNAME and KASA_PASSWORD may have been set for the `discover`
+      // command.
       const names = found.map(nameAt).join(', ')
       if (wanted.includes('KASA_IP'))
         this.#problem(
@@ -142,7 +144,7 @@ class Overlay {
     const broken =
       this.root.powerDevices !== undefined && this.root.powerDevices !== null && !Array.isArray(this.root.powerDevices)
     if (wanted.length === 0 || broken) return found.length === 1 ? nameAt(found[0] as number) : undefined
-    // The missing variables were already reported, and an incomplete device would report them again.
+    // The missing variables were already reported. Adding an incomplete device would produce duplicate errors.
     if (this.#hasNoFile && wanted.length < KASA_VARIABLES.length) return undefined
     const index = found[0] ?? devices.length
     if (found.length === 0) {
@@ -151,7 +153,8 @@ class Overlay {
       this.#origins.set(['powerDevices', index], wanted[0] as string)
     }
     const device = { ...(devices[index] as Settings) }
-    // If the device in the file has no account, a lone username or password is assumed to be set for `discover`.
+    // If the device in the file has no credentials and only one of KASA_USERNAME and KASA_PASSWORD is set, ignore that
+    // variable. It was probably set for the `discover` command.
     const isUnbound = device.username === undefined && device.password === undefined && !wanted.includes('KASA_IP')
     for (const name of isUnbound && wanted.length === 1 ? [] : wanted) {
       device[KASA_KEYS[name]] = name === 'KASA_PASSWORD' ? { env: name } : readVariable(this.#env, name)

@@ -2,15 +2,15 @@ export type Environment = Readonly<Record<string, string | undefined>>
 
 type Variable = {
   readonly name: string
-  /** The configuration key that the variable sets, as the reference names it. */
+  /** The configuration key that the variable sets, as shown in the generated documentation. */
   readonly sets: string
   readonly meaning: string
   readonly example: string
 }
 
 /**
- * The environment variables that configure the watchdog. They are enough without a file, and all except MODE override
- * the file. The loader, the generated reference and the detection of a configuration all use this list.
+ * The environment variables that configure the watchdog. They can be used without a configuration file, and all except
+ * MODE override the file. This list is used to load, detect and document the configuration.
  */
 export const VARIABLES = [
   {

@@ -51,7 +51,7 @@ function suggestNumber(value: unknown): number | undefined {
   return amount === undefined ? undefined : Number(amount)
 }
 
-/** Suggests the bare address. A port moves to its own key or into a probe. */
+/** Suggests replacing a URL or `HOST:PORT` with the plain address. The port is moved to its own key or into a probe. */
 function addressLines(value: unknown, path: Path, { data, schema }: SuggestionContext): readonly string[] | undefined {
   const [only] = Array.isArray(value) && value.length === 1 ? value : [value]
   // nginx and Go write "all addresses" as `*:8000` or `:8000`.
@@ -62,7 +62,8 @@ function addressLines(value: unknown, path: Path, { data, schema }: SuggestionCo
   const { port } = meant
   const beside = keysAt(schema(), data, path.slice(0, -1))
   if (port === undefined || typeof path.at(-1) !== 'string') return [address]
-  // A Kasa strip has a port for each of two protocols, and the driver finds the right one itself.
+  // The port is dropped for a Kasa strip, because it has two protocols with different ports and the driver detects the
+  // right one.
   if (beside.includes('legacyPort')) return [address]
   if (beside.includes('port')) return [address, `port: ${port}`]
   const isUsual = port === 8006 || valueAt(data, [...path.slice(0, -1), 'probes']) !== undefined

@@ -42,7 +42,8 @@ function translate(issue: Issue, base: Path, context: IssueContext): Problem[] {
     return [problemOf(message, host.path, context, { instead: host.lines, showShape: false })]
   }
   const written = findMisspelledKey(path, context)
-  // If the kind of an entry is unknown, the schema does not check its other keys, so the typo is reported here.
+  // If an entry's `driver` or `type` key is misspelled, the schema does not check its keys at all, so the typo is
+  // reported here.
   if (written !== undefined) return 'discriminator' in issue ? [unknownKey(written, path.slice(0, -1), context)] : []
   if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKey(key, path, context))
   if (issue.code === 'invalid_union') {
@@ -71,7 +72,7 @@ function suggestKey(key: string, known: readonly string[], map: unknown): string
   )
 }
 
-/** Key names used by other programs, each mapped to our keys with the most likely one first. */
+/** Key names that other programs use, each mapped to the equivalent keys in this configuration, most likely first. */
 const KEY_SYNONYMS: readonly [RegExp, readonly string[]][] = [
   [/^(?:host|hostname|fqdn|node)$/i, ['name', 'address', 'server']],
   [/^(?:ip|ipv4|ipv6|ipaddress|addr|url|target)$/i, ['address', 'server']],
@@ -152,9 +153,10 @@ function plainProblem(issue: Issue, path: Path, context: IssueContext): Problem 
   return problemOf(issue.message, path, context, {
     suggestion: instead === undefined ? suggestionFor(issue, value) : undefined,
     instead,
-    // A rule that spans several keys may point to an absent key, which does not make that key required.
+    // A custom rule that involves several keys may report an absent key, but that does not mean that the key is
+    // required.
     required: issue.code !== 'custom',
-    // "Found a list" is only helpful if a list was not expected.
+    // Mention that a list or map was found only if the error is about the type of the value.
     showShape: issue.code === 'invalid_type',
   })
 }

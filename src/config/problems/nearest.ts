@@ -40,7 +40,8 @@ export function closestMatch(word: string, candidates: readonly string[]): strin
     if (offered.length > MAX_WORD) continue
     const begins = wanted.length >= 3 && (offered.startsWith(wanted) || wanted.startsWith(offered))
     const maxDistance = Math.max(1, Math.floor(Math.max(wanted.length, offered.length) / 3))
-    // Each letter that the candidate lacks costs an edit. This is much cheaper to count, and rules out most candidates.
+    // Each letter that is missing from the candidate needs at least one edit. Counting those letters is much cheaper
+    // than computing the edit distance, and rules out most candidates.
     if (!begins && lettersMissing(wanted, offered) > maxDistance) continue
     const distance = editDistance(wanted, offered)
     const near = distance <= maxDistance

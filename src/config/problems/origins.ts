@@ -42,7 +42,7 @@ export function problemAt(
   if (variable !== undefined || document === undefined) {
     const tail = formatPath(path)
     const message = variable === undefined || tail === '' ? found.message : `${found.message} (${tail})`
-    // Suggested YAML lines do not apply to a variable.
+    // Drop the suggested YAML lines, because the value came from an environment variable.
     const { instead: _, ...rest } = found
     return { ...rest, file: ENVIRONMENT, path: variable ?? tail, message }
   }

@@ -46,7 +46,7 @@ function describeBound(low: boolean, issue: z.core.$ZodRawIssue): string {
     return low && limit === 1 ? 'this may not be empty' : `${boundPrefix(low)} ${limit} characters are expected`
   if (issue.origin === 'array')
     return `${boundPrefix(low)} ${limit} ${limit === 1 ? 'entry is' : 'entries are'} expected`
-  // JavaScript's maximum safe integer would mean nothing to the user.
+  // Do not print JavaScript's maximum safe integer as a limit, since it would not help the user.
   if (Math.abs(limit) >= Number.MAX_SAFE_INTEGER) return 'a smaller number is expected'
   const exclusive = issue.inclusive === false
   if (exclusive) return `${low ? 'more' : 'less'} than ${limit} is expected`

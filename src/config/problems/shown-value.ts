@@ -4,7 +4,7 @@ const MAX_SHOWN_LENGTH = 60
 const SECRET_WORD = /pass|secret|token|credential|community/i
 const SECRET_KEY = /pass|secret|token|credential|community|private|api[-_]?key|auth[-_]?key|^key$/i
 
-/** Reports whether a key on `path` suggests a secret. When in doubt, it returns true. */
+/** Reports whether any key in `path` has a name that suggests a secret. It errs on the side of returning true. */
 export function mayBeSecret(path: Path): boolean {
   return path.some((step) => typeof step === 'string' && SECRET_KEY.test(step))
 }
@@ -41,7 +41,7 @@ export function normalizeDuration(text: string): string | undefined {
   if (text.replaceAll(AMOUNT, '').replaceAll(/\b(?:and|und)\b|[\s,]/gi, '') !== '') return undefined
   const parts = [...text.matchAll(AMOUNT)].map(([, amount, word = '']) => {
     const unit = UNITS.find(([pattern]) => pattern.test(word.toLowerCase()))?.[1]
-    // The largest unit in the configuration is the day.
+    // Weeks are converted to days, because durations in the configuration have no unit for weeks.
     return unit === 'w' ? `${7 * Number(amount)}d` : unit === undefined ? undefined : `${amount}${unit}`
   })
   return parts.length === 0 || parts.includes(undefined) ? undefined : parts.join('')

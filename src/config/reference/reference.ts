@@ -37,14 +37,14 @@ Byte order marks and surrounding line breaks are ignored. Leading and trailing s
 but removed from a token or URL. \`config check\` reports secrets that look wrong.`
 
 /**
- * Returns the sections for the key at `path` and for every map below it, or nothing if the key holds a plain value.
- * `titles` maps each table that is already written to its title, so that a repeated one becomes a link. `kind` is the
- * driver or type that has the key, if not all entries of the list have it.
+ * Returns the Markdown sections that document the key at `path` and every map nested in it. A scalar key has none.
+ * `titles` records the tables that were already rendered, so that a repeated table becomes a link. `kind` is set if
+ * only one driver or type has the key.
  */
 function sections(path: readonly string[], schema: JsonSchema, titles: Map<string, string>, kind?: string): string[] {
-  // All lists of probes share one section.
+  // Probes are skipped here because they are documented once, in a section of their own.
   const forms = path.at(-1) === 'probes' ? [] : mapsIn(schema)
-  // Alternatives with one key each, such as those of `tls`, are shown in the row of their parent.
+  // Alternatives that have one key each, such as the forms of `tls`, are shown in their parent's table row.
   const isInline = forms.length > 1 && forms.every((form) => Object.keys(form.properties ?? {}).length === 1)
   if (forms.length === 0 || isInline) return []
   const section = (map: JsonSchema, ofKind: string | undefined, ...introduction: string[]) => {
@@ -72,7 +72,7 @@ function sections(path: readonly string[], schema: JsonSchema, titles: Map<strin
 
 const anchorOf = (title: string) => title.toLowerCase().replace(/[.:]/g, '').replaceAll(' ', '-')
 
-/** Returns the maps with fixed keys that a value, or each entry of it, can be. */
+/** Returns the object schemas that the value can match. For a list or dictionary, it returns those of the entries. */
 function mapsIn(schema: JsonSchema): JsonSchema[] {
   if (isSecret(schema)) return []
   if (schema.properties !== undefined) return [schema]
@@ -80,7 +80,10 @@ function mapsIn(schema: JsonSchema): JsonSchema[] {
   return inner.flatMap((one) => (typeof one === 'object' ? mapsIn(one) : []))
 }
 
-/** Splits maps that differ by a constant key, such as `driver`, into the keys that all share and those of each kind. */
+/**
+ * Splits the members of a union that is discriminated by a key such as `driver` into their common keys and the keys
+ * specific to each member.
+ */
 function splitByKind(forms: readonly JsonSchema[]) {
   const { properties = {}, required } = forms[0] ?? {}
   const tag = Object.keys(properties).find((key) => forms.every((form) => form.properties?.[key]?.const !== undefined))

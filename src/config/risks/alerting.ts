@@ -54,7 +54,7 @@ export const droppedCriticalAlertsRisk: RiskRule = ({ alerting }): Risk[] => {
   ]
 }
 
-/** Warns about channels that are in no chain. They only receive emergencies, drills and tests. */
+/** Warns about channels that no receiver uses. Such channels only receive emergency alerts and test messages. */
 export const unusedChannel: RiskRule = ({ alerting }): Risk[] => {
   const { channels, alerts } = alerting
   if (alerts.receivers.length === 0) return []

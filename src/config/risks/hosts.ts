@@ -8,7 +8,7 @@ const names = (hosts: readonly HostConfiguration[]) => joinNames(hosts.map(({ na
 const isCycled = ({ levels, runsHere }: HostConfiguration) => levels.length > 0 && !runsHere
 
 export const noHosts: RiskRule = ({ hosts, alerting }) => {
-  // A dead man's switch or a relay is useful without any hosts.
+  // An instance that only receives heartbeats or forwards alerts does not need any hosts.
   if (hosts.length > 0 || alerting.expectations.length > 0 || alerting.hooks !== undefined) return []
   return [
     {
@@ -49,7 +49,8 @@ export const runsOnProtectedHostRisk: RiskRule = ({ hosts }, { ownAddresses = []
 }
 
 /**
- * Warns if the watchdog runs in a guest on an unknown host. Only `runsHere` or the Proxmox API can identify that host.
+ * Warns if the watchdog runs in a VM or container whose physical host is unknown. Only the `runsHere` setting or the
+ * Proxmox API can identify that host.
  */
 export const unknownHypervisorRisk: RiskRule = ({ hosts, proxmox }, { guest }) => {
   const cycled = hosts.filter(isCycled)
@@ -109,7 +110,7 @@ export const sharedAddress: RiskRule = ({ hosts }) => {
   })
 }
 
-/** Warns about names that differ only in case. The program treats them as distinct, but people do not. */
+/** Warns about names that differ only in case, because people easily confuse them. */
 export const similarNamesRisk: RiskRule = ({ hosts, powerDevices }) => [
   ...findCaseConflicts('hosts', hosts),
   ...findCaseConflicts('power devices', powerDevices),
@@ -178,17 +179,15 @@ export const referenceIsHost: RiskRule = ({ references, hosts }) => {
   })
 }
 
-/**
- * Warns about hosts that can never be recovered, because their failure also removes the evidence that a guard needs.
- */
+/** Warns about hosts that can never be power-cycled, because nothing would be left to confirm their failure. */
 export const neverRecovered: RiskRule = (configuration, surroundings) => [
   ...withoutPeers(configuration),
   ...withoutReference(configuration, surroundings),
 ]
 
 /**
- * Finds nodes that provide all API endpoints of their cluster. A cluster with one host is skipped, since it may really
- * have only one node.
+ * Finds nodes that are the only API endpoint of their cluster. A cluster with one configured host is skipped, since it
+ * may really have only one node.
  */
 function withoutPeers({ proxmox, hosts }: Configuration): Risk[] {
   return proxmox.flatMap((entry): Risk[] => {
@@ -215,10 +214,13 @@ function isEndpointOf(
   return host === address.toLowerCase() || host === name.toLowerCase()
 }
 
-/** Finds hosts whose failure leaves no target that could rule out a fault in the watchdog's own network. */
+/**
+ * Finds hosts that will not be power-cycled because no other target can be probed to rule out a fault in the watchdog's
+ * own network.
+ */
 function withoutReference(configuration: Configuration, { gateway }: MachineFacts): Risk[] {
   const { references, hosts } = configuration
-  // If this machine was not inspected, it is assumed to have a gateway.
+  // If it is unknown whether this machine has a default gateway, assume that it does.
   const isAlone =
     references.length === 0 && !defaultGatewayProbe(configuration, gateway === 'none' ? undefined : (gateway ?? ''))
   const lost = hosts.filter((host) => {

@@ -2,7 +2,10 @@ import type { RiskRule } from './risk.ts'
 
 const LOOPBACK = /^https?:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\])(?:[:/]|$)/
 
-/** Warns about an unprotected etcd. The next leader carries out any request that it finds there. */
+/**
+ * Warns if etcd is used without authentication or encryption. The next leader executes any request that is stored in
+ * etcd.
+ */
 export const unprotectedEtcdRisk: RiskRule = ({ pair }) => {
   if (pair === undefined) return []
   const isKnown = pair.login !== undefined || pair.tls?.certificateFile !== undefined
@@ -17,7 +20,10 @@ export const unprotectedEtcdRisk: RiskRule = ({ pair }) => {
   ]
 }
 
-/** Warns whenever a pair has a power failure plan, because the configuration does not show which hosts run etcd. */
+/**
+ * Warns whenever both `pair` and a power failure plan are configured. The plan needs etcd, and the configuration does
+ * not show whether the plan shuts down etcd's hosts.
+ */
 export const planNeedsEtcd: RiskRule = ({ pair, ups }) => {
   if (pair === undefined || ups === undefined || ups.policy.hosts.length === 0) return []
   return [

@@ -5,12 +5,12 @@ import { Secret, SecretMissing } from '../secret.ts'
 import { configuredComponents, joinNames, type MachineFacts, type Risk, type RiskRule } from './risk.ts'
 
 const LOOPBACK = /^(?:127(?:\.\d+){3}|\[?::1\]?|\[?::ffff:(?:127\.|7f)[\d.a-f:]*\]?|(?:.+\.)?localhost\.?)$/i
-/** The keys of the addresses that secrets are sent to. */
+/** The configuration keys that hold an address to which a secret may be sent. */
 const ADDRESS_KEYS = ['url', 'failUrl', 'webhook', 'server', 'servers', 'base', 'apiUrl', 'peer']
 
 /**
- * Warns about secrets that are sent unencrypted. Power drivers declare this themselves. Proxmox is always contacted
- * over HTTPS, and mail passwords are never sent without TLS.
+ * Warns about secrets that are sent unencrypted. Power drivers report this through `secretInClear`. Proxmox is always
+ * contacted over HTTPS, and mail passwords are never sent without TLS.
  */
 export const plaintextSecretRisk: RiskRule = (configuration, surroundings) => {
   const devices = configuration.powerDevices.map(({ name, secretInClear: way }) => {

@@ -8,7 +8,10 @@ const HIDDEN_DIRECTORIES = ['/home', '/root', '/run/user', '/tmp', '/var/tmp']
 
 const isWithin = (path: string, folder: string) => path === folder || path.startsWith(folder + sep)
 
-/** Warns about a state directory that works for a trial run but that the service is not allowed to write to. */
+/**
+ * Warns about a state directory that works when the watchdog is run by hand, but that the systemd service cannot write
+ * to.
+ */
 export const unwritableStateRisk: RiskRule = ({ file, stateDirectory }) => {
   const isBeside = file !== undefined && isWithin(stateDirectory, resolve(dirname(file)))
   if (!isBeside && !HIDDEN_DIRECTORIES.some((folder) => isWithin(stateDirectory, folder))) return []

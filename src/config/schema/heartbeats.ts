@@ -45,7 +45,7 @@ const expectation = section({
   token: secret('token').optional().describe('Bearer token of this sender. Default: the token of `hooks`.'),
 })
 
-/** Returns the schema of the dead man's switch, which monitors another site from outside. */
+/** Returns the schema of the dead man's switch, which monitors a watchdog at another site. */
 export function deadman(probes: Registries['probes']) {
   return section({
     expect: z

@@ -72,7 +72,7 @@ export function host(probes: Registries['probes']) {
   })
 }
 
-/** Refuses two hosts of one cluster that name the same node. */
+/** Reports an error if two hosts in the same cluster are mapped to the same Proxmox node. */
 export function sharedNodeFindings(
   hosts: readonly { name: string; cluster: string; node?: string }[],
 ): ConfigFinding[] {

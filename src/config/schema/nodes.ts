@@ -4,7 +4,10 @@ import { duration, entryName, isNetworkAddress, networkAddress } from '../values
 import { section } from './section.ts'
 
 const MINUTE_MS = 60_000
-/** The number of targets is limited because each one starts a process on the node in every attempt. */
+/**
+ * The maximum number of services that a node can wait for at boot. Each check starts a process on the node in every
+ * attempt.
+ */
 const MAX_GATE_TARGETS = 32
 
 /**

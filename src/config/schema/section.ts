@@ -6,10 +6,9 @@ type ReadonlyList<Value> = Value extends readonly (infer Item)[] ? readonly Read
 type Fields<Parsed> = { readonly [Field in keyof Parsed]: ReadonlyList<Parsed[Field]> }
 
 /**
- * Declares a map in the file by its internal field names. The key in the file is the field name without its unit, so
- * `offHoldMs` is written as `offHold: 10m`. `keys` overrides that rule.
- *
- * Error messages, the JSON Schema and the reference use the keys. The parsed value and `refine` use the field names.
+ * Declares a section of the configuration file by its internal field names. The key in the file is the field name
+ * without its unit, so `offHoldMs` is written as `offHold: 10m`. `keys` overrides that rule. Error messages, the JSON
+ * Schema and the documentation use the keys, while the parsed value and `refine` use the field names.
  */
 export function section<Shape extends Record<string, z.ZodType>>(
   shape: Shape,

@@ -23,7 +23,7 @@ export function editsOf(lines: readonly string[], index: number): Edit[] {
   const words = margin.includes('\t')
     ? 'the line is indented with a tab, but YAML allows only spaces'
     : 'the indentation does not match the surrounding lines'
-  // An empty section would be accepted at any indentation, so moving it proves nothing.
+  // Do not re-indent an empty section. It is valid YAML at any indentation, so the edit would wrongly look like a fix.
   const isEmpty = /:$/.test(rest) && !lines[index + 1]?.startsWith(`${margin} `)
   for (const width of isEmpty ? [] : nearbyIndents(lines, index)) put(' '.repeat(width) + rest, words)
   for (const width of dashIndents(lines, index, margin)) {
@@ -57,7 +57,10 @@ function withMissingSpaces(rest: string): string[] {
   return [afterDash, afterColon(rest), afterColon(afterDash), within]
 }
 
-/** Returns the indentations of the nearby lines, before and after their dashes, nearest first. */
+/**
+ * Returns the indentation widths of the nearby lines, nearest first. A list entry contributes the positions of both its
+ * dash and its first key.
+ */
 function nearbyIndents(lines: readonly string[], index: number): number[] {
   const around = [...nearbyLines(lines, index, -1), ...nearbyLines(lines, index, 1).slice(0, 2)]
   const found = around.flatMap((line) => {
@@ -96,7 +99,7 @@ function withColon(rest: string): string {
     .replace(/^([A-Za-z]\w*)$/, '$1:')
 }
 
-/** Returns the line with its open quote closed and its brackets matched. */
+/** Returns the line with any missing closing quote or brackets added. */
 export function closeBrackets(line: string): string {
   const [, code = '', comment = ''] = /^(.*?)(\s+#.*|\s*)$/.exec(line) ?? []
   let open = ''

@@ -13,8 +13,8 @@ export type ExplainOptions = {
 }
 
 /**
- * Returns one problem with a corrected line for each typing mistake, followed by the remaining problems. If the text
- * cannot be repaired, it reports only the first syntax error, because the others usually follow from it.
+ * Returns a problem with a corrected line for each typo, followed by the remaining problems. If the text cannot be
+ * repaired, only the first syntax error is reported, because it usually causes the others.
  */
 export function explainMistakes(text: string, { file, judge, knownKeys }: ExplainOptions): readonly Problem[] {
   const merge = findMergeConflict(text)
@@ -74,9 +74,12 @@ export function findInvisibleCharacters(
 
 const MAX_SHOWN = 120
 const KEY = /(?<=^|[\s{,])["']?([\w.-]+)["']?\s*:(?=\s|$)/g
-/** The values of these keys are channel addresses, which contain a secret. */
+/** Matches the keys whose values are notification URLs or topics, which contain a secret. */
 const SECRET_ADDRESS = /^(?:url|webhook|topic)$/
-/** A value that contains one of these words may have swallowed the next line, and with it a secret. */
+/**
+ * Matches words that suggest a secret. A syntax error can make the next line, which may hold a password, part of a
+ * value.
+ */
 const SECRET_WORD = /pass|secret|token|credential|community/i
 
 /**

@@ -39,7 +39,7 @@ export function repairMistakes(text: string, judge: TextChecker): RepairResult {
   return isYaml(judged) ? { edits, judged } : { edits: [], judged: first }
 }
 
-/** Returns the edit that makes its section valid YAML and leaves the fewest problems in the file. */
+/** Returns the edit that fixes the YAML syntax of the affected section and leaves the fewest problems in the file. */
 function findSyntaxFix(
   lines: readonly string[],
   judged: CheckResult,
@@ -54,7 +54,8 @@ function findSyntaxFix(
     const [from, to] = sectionAt(edited, edit.index)
     const section = edited.slice(from, to).join('\n')
     if (!spend(budget, section.length)) break
-    // Parsing one section is cheaper than loading the file, and most edits fix nothing.
+    // Check the edited section first, because that is cheaper than loading the whole file and most candidate edits fix
+    // nothing.
     const part = judge.parse(section)
     if (!part.readable && from + firstLine(part) <= Math.max(brokenAt, edit.index + 1)) continue
     const changed = edited.join('\n')
@@ -110,7 +111,8 @@ function findStructureFix(
       if (!spend(budget, 2 * changed.length)) return undefined
       const now = judge.load(changed)
       const isBetter = now.problems.length < before.size && now.problems.every((one) => before.has(keyOf(one)))
-      // An earlier error in the section may stop the rest from being validated, so the whole section must be clean.
+      // Require that the whole section has no errors, because an earlier error may prevent the rest of it from being
+      // validated.
       const [from, to] = sectionAt(edited, index)
       const isHealthy = !now.problems.some(({ line = 0 }) => line > from && line <= to)
       if (now.readable && isBetter && isHealthy) return { edit, lines: edited, judged: now }
@@ -127,7 +129,10 @@ function sectionAt(lines: readonly string[], index: number): [number, number] {
   return [Math.max(from, 0), to < 0 ? lines.length : to]
 }
 
-/** Reports whether a text improved. If it was already valid YAML, it must not have gained any new problem. */
+/**
+ * Reports whether an edit reduced the problems in the file. If the file was already valid YAML, the edit must not add a
+ * new problem.
+ */
 export function isImprovement(now: CheckResult, before: CheckResult): boolean {
   const known = new Set(before.problems.map(keyOf))
   return (
@@ -137,7 +142,10 @@ export function isImprovement(now: CheckResult, before: CheckResult): boolean {
 
 const isYaml = ({ problems }: CheckResult) => !problems.some(({ message }) => message.startsWith(NOT_YAML))
 const firstLine = ({ problems }: CheckResult) => Math.min(...problems.map(({ line }) => line ?? 1))
-/** Scores a result, lower being better. Invalid YAML scores worst, because its other problems are still unknown. */
+/**
+ * Returns a score for a check result, where lower is better. Invalid YAML scores worst, because its other problems are
+ * still unknown.
+ */
 const problemScore = (judged: CheckResult) =>
   judged.problems.length + (isYaml(judged) ? 0 : 1000 - firstLine(judged) / 1000)
 const keyOf = ({ line, message }: Problem) => `${line} ${message}`

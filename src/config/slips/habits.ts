@@ -1,10 +1,12 @@
 import { type Edit, MISSING_DASH_MESSAGE } from './edits.ts'
 import { type CheckResult, isImprovement, type TextChecker } from './find.ts'
 
-/** A mistake that recurs throughout a file, caused by habits from another format or by copying from a screen. */
+/**
+ * A mistake that recurs throughout a file, such as syntax from another format or line numbers copied from an editor.
+ */
 type RecurringMistake = { readonly words: string; readonly without: (lines: readonly string[]) => readonly string[] }
 
-/** The fix for the first affected line. `more` counts the other affected lines. */
+/** The fix for the first line that has a recurring mistake. `more` is the number of other lines that have it. */
 export type RecurringFix = Edit & { readonly more: number }
 
 const eachLine = (pattern: RegExp, instead: string) => (lines: readonly string[]) =>

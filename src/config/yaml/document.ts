@@ -6,7 +6,10 @@ import { plainData, type ReadScalar } from './plain.ts'
 import { yamlSentence } from './sentences.ts'
 
 const MEBIBYTE = 1024 * 1024
-/** For comparison, a file with 20,000 hosts with two power supplies each takes 4 MiB. */
+/**
+ * The maximum size of a configuration file. For comparison, a file with 20,000 hosts with two power supplies each takes
+ * 4 MiB.
+ */
 export const MAX_FILE_BYTES = 16 * MEBIBYTE
 const MAX_PROBLEMS = 8
 
@@ -20,7 +23,10 @@ export type SourceDocument = {
   position(path: Path, at?: 'key' | 'value'): Position | undefined
 }
 
-/** `document` is undefined if the text cannot be parsed. Duplicate keys are reported but still yield a document. */
+/**
+ * The result of parsing a file. `document` is undefined if the text cannot be parsed. Duplicate keys are reported but
+ * still yield a document.
+ */
 export type DocumentResult = { readonly document?: SourceDocument; readonly problems: readonly Problem[] }
 
 /** Parses a YAML text and never throws. A value used through an alias has the position of the anchor's definition. */

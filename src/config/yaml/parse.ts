@@ -1,14 +1,20 @@
 import { Composer, type CST, type Document, isMap, isScalar, isSeq, Lexer, type LineCounter, Parser } from 'yaml'
 import { MAX_VALUES, TOO_DEEP, TOO_MANY } from './plain.ts'
 
-/** The maximum nesting while parsing. A real configuration needs about ten levels, but a typo can add one per line. */
+/**
+ * The maximum nesting depth while parsing. A real configuration needs about ten levels, but a typo can add one level
+ * per line.
+ */
 const MAX_PARSER_DEPTH = 100
 /** Parsing stops after this many errors, since each one costs about a kilobyte of memory. */
 export const MAX_SYNTAX_ERRORS = 1_000
 
 export type YamlError = { readonly code: string; readonly offset: number }
 
-/** `slips` lists the syntax errors in the order found. `document` is undefined if parsing stopped early. */
+/**
+ * The result of parsing YAML, with the syntax errors in the order found. `document` is undefined if parsing stopped
+ * early.
+ */
 export type ParsedYaml = {
   readonly document?: Document.Parsed
   readonly slips: readonly YamlError[]
@@ -32,7 +38,8 @@ export function parseYaml(text: string, lines: LineCounter): ParsedYaml {
     slips.push({ code, offset: offsetOf(source) })
   }
   const composer = new Composer({ prettyErrors: false, schema: 'core', version: '1.2', uniqueKeys: false })
-  // The default handler keeps an Error with a stack trace per mistake, which can take 1000 times the size of the text.
+  // Replace the default error handler. It keeps a stack trace for every error, which can use 1000 times as much memory
+  // as the text itself.
   Object.assign(composer, { onError: note })
   const tokens = new LimitedTokenizer(text, lines, note)
   try {

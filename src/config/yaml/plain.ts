@@ -2,11 +2,17 @@ import { type Document, isAlias, isMap, isScalar, isSeq, type Node, type Pair, t
 import type { Path } from '../path.ts'
 
 const MAX_DEPTH = 32
-/** For comparison, a file with 20,000 hosts with two power supplies each has 420,000 values. */
+/**
+ * The maximum number of values in a file. For comparison, a file with 20,000 hosts with two power supplies each has
+ * 420,000 values.
+ */
 export const MAX_VALUES = 1_000_000
 
 export const TOO_DEEP = `lists and maps are nested more than ${MAX_DEPTH} deep`
-/** `MAX_VALUES` is written out here because formatting the number would add 20 ms to every start. */
+/**
+ * The limit is hard-coded in this message, because formatting `MAX_VALUES` as a number would add 20 ms to the startup
+ * time.
+ */
 export const TOO_MANY = 'the file has more than 1,000,000 keys and values, aliases (*name) counted each time'
 
 type ConversionError = { readonly offset: number; readonly path: Path; readonly message: string }
@@ -19,8 +25,8 @@ export type PlainData = {
 }
 
 /**
- * Converts a scalar to a value. Files of other programs need this, as they interpret some words and numbers
- * differently.
+ * A function that converts a YAML scalar to a value. It is needed for the files of other programs, which interpret some
+ * words and numbers differently.
  */
 export type ReadScalar = (scalar: Scalar) => unknown
 
@@ -130,7 +136,8 @@ class DocumentConverter {
     if (isSeq(source)) {
       for (const item of source.items) this.#merge(plain, item, path, offset)
     } else if (isMap(source)) {
-      // Every key counts towards the limit, because checking it takes time even if it is not copied.
+      // Every merged key counts towards the limit on values, because checking a key takes time even if it is not
+      // copied.
       if (this.#exceedsValueLimit(source.items.length)) return this.#reportLimit(TOO_MANY, offset, path)
       const absent = source.items.filter((pair) => isScalar(pair.key) && !Object.hasOwn(plain, String(pair.key.value)))
       Object.assign(plain, this.#map(absent, path, offset))
