@@ -94,7 +94,10 @@ async function withStateDirectory(
   const done = await act(found.directory)
   if (done.ok) return 'ok'
   if (done.code !== 'permission') return fail(cli, { ...done, exit: EXITS[done.code] ?? 'state' })
-  return fail(cli, { exit: 'noPermission', sentence: `${done.sentence} Use sudo, or the user of the watchdog.` })
+  return fail(cli, {
+    exit: 'noPermission',
+    sentence: `${done.sentence} Use sudo, or run the command as the watchdog’s user.`,
+  })
 }
 
 /**

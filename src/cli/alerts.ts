@@ -147,7 +147,7 @@ export async function drill(cli: Cli, options: Options): Promise<Exit> {
   const { json } = options
   const channel = await canonicalName(found.client, 'channel', options.channel)
   if (cli.terminal.interactive && json !== true) {
-    cli.terminal.err('Sending the test alert. Through Alertmanager this takes a few minutes.')
+    cli.terminal.err('Sending the test alert. This can take a few minutes if it goes through Alertmanager.')
   }
   const reply = await found.client.call('drill', { body: { channel }, timeoutMs: DRILL_TIMEOUT_MS })
   return printChannelResults(cli, reply, json, 'worked')

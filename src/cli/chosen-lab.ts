@@ -24,7 +24,7 @@ export async function selectLab(
     return { ok: true, paths: labPaths(labDirectory(cli.env, number)) }
   }
   for (const sentence of foreign) cli.terminal.err(sentence)
-  const which = lab === undefined ? 'No lab is running.' : `No lab ${lab} of yours is running.`
+  const which = lab === undefined ? 'No lab is running.' : `You have no running lab with the number ${lab}.`
   const exit = foreign.length > 0 ? 'noPermission' : 'unavailable'
   return { ok: false, exit, sentence: `${which} Start one in another terminal: proxmox-watchdog lab.` }
 }

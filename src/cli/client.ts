@@ -114,7 +114,7 @@ export function connectionFailure(path: string, error: { code?: string; message:
       return {
         ok: false,
         exit: 'noPermission',
-        sentence: `This user may not open ${path}: use sudo, or join the group of that file.`,
+        sentence: `Permission denied for ${path}: use sudo, or add your user to the group that owns it.`,
       }
     case 'ETIMEDOUT':
       return {
@@ -127,7 +127,7 @@ export function connectionFailure(path: string, error: { code?: string; message:
       return {
         ok: false,
         exit: 'usage',
-        sentence: `${path} is too long for the name of a socket: choose a shorter state directory.`,
+        sentence: `${path} is too long for a socket path: choose a shorter state directory.`,
       }
     default:
       return {

@@ -136,7 +136,7 @@ describe('commands that send a request', () => {
     expect(JSON.parse(readFileSync(exported, 'utf8'))).toMatchObject({ format: 'situation' })
     expect(await ask('state', 'export', exported)).toMatchObject({
       code: 73,
-      err: expect.stringContaining('exists already'),
+      err: expect.stringContaining('already exists'),
     })
   })
 })

@@ -10,7 +10,7 @@ export async function confirm(cli: Cli, what: string, yes: boolean): Promise<Res
     return {
       ok: false,
       exit: 'usage',
-      sentence: 'There is no terminal to confirm on: pass --yes to proceed. Nothing was done.',
+      sentence: 'Cannot ask for confirmation without a terminal: pass --yes to proceed. Nothing was done.',
     }
   }
   const { askYes } = await import('./ask.ts')

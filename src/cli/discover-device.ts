@@ -110,7 +110,7 @@ async function inspectDevice({ driver, setup }: DriverWithSetup, target: SetupTa
   const parsed = (setup.hubSchema ?? driver.schema).safeParse(Object.fromEntries(written))
   if (!parsed.success) {
     const problems = parsed.error.issues.map(({ path, message }) => [...path, message].join(': '))
-    return usageError(`These settings do not fit the ${driver.driver} driver: ${problems.join('; ')}.`)
+    return usageError(`These settings are not valid for the ${driver.driver} driver: ${problems.join('; ')}.`)
   }
   const settings = parsed.data
   const missing = missingSecret(settings)

@@ -89,7 +89,7 @@ describe('init', () => {
     expect(shown.out).toContain('KASA_PASSWORD')
     expect(shown.out).toContain(`port: ${ports()[1]}`)
     expect(shown.out).not.toContain(PASSWORD)
-    expect(await run(args, withPassword)).toMatchObject({ code: 73, err: expect.stringContaining('exists already') })
+    expect(await run(args, withPassword)).toMatchObject({ code: 73, err: expect.stringContaining('already exists') })
     expect(readFileSync(file, 'utf8')).toBe(text)
   })
 

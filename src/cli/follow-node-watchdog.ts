@@ -31,7 +31,7 @@ export async function followNodeWatchdog(cli: Cli, client: Client, followed: Fol
       if (!working) return finalExit(cli, goal, request?.goal)
     } else if (!away) {
       away = true
-      cli.terminal.err('The watchdog is not responding. Waiting for it: it continues the operation when it is back.')
+      cli.terminal.err('The watchdog is not responding. Waiting for it to come back and continue the operation.')
     }
     await pause(POLL_INTERVAL_MS, stop)
   }

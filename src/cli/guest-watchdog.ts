@@ -60,7 +60,7 @@ async function test(cli: Cli, client: Client, status: GuestWatchdogResponse, opt
       'have not saved is lost, and it is down until its watchdog has reset it and it has booted.',
   )
   if (options.confirm === undefined && !terminal.canAsk) {
-    const sentence = `There is no terminal to confirm on: pass --confirm ${name} to proceed. Nothing was done.`
+    const sentence = `Cannot ask for confirmation without a terminal: pass --confirm ${name} to proceed. Nothing was done.`
     return fail(cli, { exit: 'usage', sentence })
   }
   const confirm = options.confirm ?? (await askLine(`Type ${name} to continue:`))

@@ -22,7 +22,9 @@ export function leftoversFromStatus(status: Status): Leftovers {
     const name = outletName(outlet)
     if (outlet.offByUs) things.push(`Outlet ${name} is off, and the watchdog has yet to turn it on.`)
     if (outlet.offOnPurpose !== undefined) {
-      things.push(`Outlet ${name} is off at the request of ${outlet.offOnPurpose.by}: \`outlets on\` ends that.`)
+      things.push(
+        `Outlet ${name} is off at the request of ${outlet.offOnPurpose.by}. Run \`outlets on\` to turn it back on.`,
+      )
     }
     if (outlet.deviceTimer !== undefined) {
       things.push(
@@ -36,7 +38,7 @@ export function leftoversFromStatus(status: Status): Leftovers {
 /** Lists the outlets left off and the unfinished power operations in the state directory of a stopped watchdog. */
 export function leftoversFromDirectory(directory: string): Leftovers {
   if (!existsSync(stateFile(directory)) && !existsSync(`${directory}/breadcrumbs`)) {
-    const sentence = `No watchdog runs on ${directory}, and there is no state in it: specify the right --state-directory or --config.`
+    const sentence = `No watchdog is running, and there is no saved state in ${directory}: specify the right --state-directory or --config.`
     return { ok: false, exit: 'unavailable', sentence }
   }
   const { marks, unreadable } = breadcrumbsIn(directory).list()

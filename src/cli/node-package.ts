@@ -44,7 +44,7 @@ export async function changeNodes(
   const { configuration } = chosen
   if (verb !== 'remove' && configuration.nodes === undefined) {
     const sentence =
-      'The configuration has no `nodes` section. Add `nodes: {}` for the defaults; docs/node-package.md has the rest.'
+      'The configuration has no `nodes` section. Add `nodes: {}` for the defaults; see docs/node-package.md for the settings.'
     return fail(cli, { exit: 'configuration', sentence })
   }
   const canvas = canvasOf(cli.terminal)
@@ -146,10 +146,10 @@ function reminderOf(
   if (!nodes?.networkRescue.enabled) return undefined
   const listed = changed.filter((name) => nodes.hosts.includes(name))
   if (verb === 'remove' && listed.length > 0) {
-    return `A power cycle of ${list(listed)} still waits for a network rescue. To stop waiting, change \`nodes.hosts\` or remove \`nodes\`.`
+    return `A power cycle of ${list(listed)} will still be delayed to give the node time to repair its network. To remove the delay, change \`nodes.hosts\` or remove \`nodes\`.`
   }
   if (verb === 'remove' || mode === 'act') return undefined
-  return 'With `mode: dry-run` the network rescue only logs. After changing the mode, run `proxmox-watchdog nodes configure --all`.'
+  return 'With `mode: dry-run` the nodes only log network repairs instead of making them. After changing the mode, run `proxmox-watchdog nodes configure --all`.'
 }
 
 /** Renders the diffs, grouping nodes whose diffs are identical. */

@@ -38,7 +38,7 @@ function firstDocument(text: string): string {
 /** Parses an alertmanager.yml into data with positions, or returns the reason why it cannot be used. */
 export function readAlertmanager(whole: string, file: string): ReadResult {
   if (!VALID_YAML_CHARACTERS.test(whole))
-    return { ok: false, sentence: `${file} holds a control character, which YAML does not allow.` }
+    return { ok: false, sentence: `${file} contains a control character, which YAML does not allow.` }
   const text = firstDocument(whole)
   // An empty file is handled here, because the shared YAML reader's error message is specific to the watchdog's own
   // configuration.

@@ -99,7 +99,7 @@ describe('switching outlets manually', () => {
     daemon.answer = () => ({ ok: false, code: 'protected-outlet', sentence: 'Outlet 4 is protected.' })
     const { code, err } = await start('outlets', 'cycle', 'strip/4', '--yes').ended
     expect(code).toBe(1)
-    expect(err).toContain('It is protected: this needs --protected.')
+    expect(err).toContain('It is protected: pass --protected to switch it.')
     expect(err).toContain('Refused: Outlet 4 is protected.')
   })
 

@@ -104,7 +104,7 @@ async function follow(cli: Cli, client: Client, afterId: number): Promise<Exit> 
     const live = reply.ok ? reply.value.run : undefined
     if (live === undefined || !news.ok) {
       if (awaySinceMs === undefined)
-        cli.terminal.err('The watchdog is not responding. It continues the update when it is back.')
+        cli.terminal.err('The watchdog is not responding. The update will continue when it is back.')
       awaySinceMs ??= performance.now()
       if (performance.now() - awaySinceMs > MAX_UNREACHABLE_MS) break
       continue

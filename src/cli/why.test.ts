@@ -153,7 +153,7 @@ describe('why --journal', () => {
     const command = new CommandLine(['why', '--journal', '-'])
     expect(await command.ended).toMatchObject({
       code: 1,
-      err: expect.stringContaining('standard input holds no journal lines'),
+      err: expect.stringContaining('standard input contains no journal lines'),
     })
     const whole = join(directory, 'whole.txt')
     const text = (file: string) => readFileSync(recorded('update', file), 'utf8')
@@ -173,7 +173,7 @@ describe('why --journal', () => {
     const prose = join(directory, 'prose.txt')
     writeFileSync(prose, 'It rebooted at night.\n')
     expect((await run(['why', '--journal', prose])).err).toBe(
-      `${prose} holds no journal lines: it begins with “It rebooted at night.”. Write it with LC_ALL=C journalctl -b -1 -o short-iso-precise.\n`,
+      `${prose} contains no journal lines: it begins with “It rebooted at night.”. Export the journal with LC_ALL=C journalctl -b -1 -o short-iso-precise.\n`,
     )
   })
 })

@@ -11,11 +11,11 @@ export function writeNewFile(file: string, text: string, mode = 0o640): Result<u
     const { code } = error as NodeJS.ErrnoException
     const why =
       code === 'EEXIST'
-        ? 'it exists already, and is not overwritten'
+        ? 'it already exists and will not be overwritten'
         : code === 'ENOENT'
           ? 'its folder does not exist'
           : code === 'EACCES' || code === 'EPERM' || code === 'EROFS'
-            ? 'this user may not write there'
+            ? 'you do not have permission to write there'
             : `${code ?? error}`
     return { ok: false, exit: 'cannotCreate', sentence: `${file} cannot be written: ${why}.` }
   }

@@ -122,7 +122,7 @@ ${STRIP}hosts:
 `
     expect(refused(text)).toEqual([
       '/etc/w/c.yaml:1:7: mode: one of dry-run, act is expected (found acting); did you mean "act"?',
-      '/etc/w/c.yaml:5:68: hosts[1].power[0].outlet: outlet 0 of strip already feeds a; cutting it would cut both hosts (line 4)',
+      '/etc/w/c.yaml:5:68: hosts[1].power[0].outlet: outlet 0 of strip already feeds a; turning it off would power off both hosts (line 4)',
     ])
   })
 

@@ -59,7 +59,7 @@ describe('a secret in the environment', () => {
     expect(reveal('\uFEFFabc\n\n')).toBe('abc')
     expect(reveal('abc ')).toBe('abc ')
     expect(() => reveal('\n')).toThrow('is not set')
-    expect(() => reveal('REPLACE-ME\n')).toThrow('SECRET_OF_TEST still holds REPLACE-ME instead of the secret')
+    expect(() => reveal('REPLACE-ME\n')).toThrow('SECRET_OF_TEST still contains REPLACE-ME instead of the secret')
   })
 })
 

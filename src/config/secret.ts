@@ -40,7 +40,7 @@ export class Secret implements Revealable {
   #validated(text: string, place: string, ifNothing: string): string {
     const value = trimSecret(text, this.form)
     if (value === '') throw new SecretMissing(`${place} ${ifNothing}`)
-    if (value === PLACEHOLDER) throw new SecretMissing(`${place} still holds ${PLACEHOLDER} instead of the secret`)
+    if (value === PLACEHOLDER) throw new SecretMissing(`${place} still contains ${PLACEHOLDER} instead of the secret`)
     return value
   }
 
@@ -124,7 +124,7 @@ export function findSecretProblem(secret: string, form: SecretForm): SecretProbl
   if (secret.includes('\uFFFD')) return never('contains bytes that are not valid UTF-8')
   if (/[\r\n]/.test(secret)) return never('has more than one line', 'Leave only the secret in it, on one line.')
   if (form !== 'text') return findHeaderProblem(secret, form)
-  const remedy = 'If that is not intended, remove it there.'
+  const remedy = 'If that is not intended, correct the file or variable.'
   if (/^\s|\s$/.test(secret)) {
     const where = /\s$/.test(secret) ? 'ends' : 'begins'
     return { usable: true, words: `${where} with a space, which is treated as part of the secret`, remedy }

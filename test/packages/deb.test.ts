@@ -125,7 +125,7 @@ describe.skipIf(reason)('the Debian package', () => {
     )
     expect(removed).toMatchObject({
       code: 0,
-      output: expect.stringContaining('Nothing is off because of the watchdog'),
+      output: expect.stringContaining('The watchdog has not left any outlet off'),
     })
     expect(removed.output).toContain('config.yaml')
     expect(removed.output).toContain('state.sqlite')

@@ -128,7 +128,7 @@ describe.skipIf(why !== '')(`the manifests${why}`, () => {
     ])
     const placeholders = ['HOSTS', 'KASA_IP', 'KASA_USERNAME', 'KASA_PASSWORD']
     expect(said(loadConfiguration({ env: environmentOf(shipped, containerOf(shipped)) }))).toEqual(
-      placeholders.map((name) => expect.stringMatching(`^${name} still holds the placeholder`)),
+      placeholders.map((name) => expect.stringMatching(`^${name} is still set to the placeholder`)),
     )
     const filled = objectsIn(join(home, 'home'))
     const loaded = loadConfiguration({ env: environmentOf(filled, containerOf(filled)) })

@@ -45,7 +45,7 @@ describe('loadConfiguration', () => {
     const file = join(folder, 'latin.yaml')
     writeFileSync(file, Buffer.from(`${TEXT}cluster: Küche # für\n`, 'latin1'))
     expect(sentence({ file, env: {} })).toContain(
-      'it is not text in UTF-8: in line 3, at character 11, there is a letter',
+      'it is not valid UTF-8: in line 3, at character 11, there is a character',
     )
   })
 

@@ -15,7 +15,7 @@ export function alertmanagerCommand(cli: Cli): Command {
   alertmanager
     .command('check')
     .description(
-      'read an alertmanager.yml, list its problems, and print the receiver to paste; exits with 0 if no alert gets lost',
+      'read an alertmanager.yml, list its problems, and print the receiver to paste; exits with 0 if no alerts would be lost',
     )
     .argument('<file>', 'the alertmanager.yml; - for standard input')
     .option('--relay-a <url>', 'address of this watchdog, as Alertmanager reaches it')
@@ -73,7 +73,7 @@ async function readSource(file: string) {
     const bytes = readFileSync(file === '-' ? 0 : file)
     const text = textOfBytes(bytes)
     if (text !== undefined) return readAlertmanager(text, name)
-    const why = describeEncodingError(bytes) ?? 'it is not text in UTF-8'
+    const why = describeEncodingError(bytes) ?? 'it is not valid UTF-8'
     return { ok: false, sentence: `${name} cannot be read, and Alertmanager will reject it too: ${why}.` } as const
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? 'unknown'

@@ -63,7 +63,7 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
     .command('silence')
     .description('mute matching alerts for a while; they are still recorded')
     .argument('<matcher...>', 'name=value, name!=value, name=~pattern or name!~pattern; all of them must match')
-    .requiredOption('--for <duration>', 'how long, such as 2h; it ends by itself')
+    .requiredOption('--for <duration>', 'how long the silence lasts, such as 2h')
     .option('--comment <text>', 'the reason for the silence')
     .action(async (matchers: string[], options) => {
       const { silence } = await import('../alerts.ts')

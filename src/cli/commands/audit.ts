@@ -12,12 +12,12 @@ type AuditResult = Result<{ findings: readonly AuditFinding[] }, CliFailure>
 const TIMEOUT_MS = 120_000
 
 const EPILOGUE = `
-Exits with 0 if there are no findings or only information, 1 if the worst is a warning, and 2 if one is critical.
+Exits with 0 if there are no findings or only informational ones, 1 if the worst is a warning, and 2 if one is critical.
 Without a running watchdog it checks the clusters directly, and cannot report on drills or timed disarming.`
 
 export function auditCommand(cli: Cli): Command {
   return new Command('audit')
-    .description('check the clusters for fencing risks, thin quorum and weak points in alerting')
+    .description('check the clusters for fencing risks, fragile quorum and weak points in alerting')
     .option('--all', 'also explain findings of severity info')
     .option('--json', 'print JSON')
     .option('--offline', 'do not contact a running watchdog; audit directly from the configuration')

@@ -15,7 +15,9 @@ export function configCommand(cli: Cli): Command {
     .action(async (file: string | undefined, options: CheckOptions) => cli.end(await check(cli, file, options)))
   config
     .command('show')
-    .description('print the effective configuration, including the environment and defaults; secrets stay references')
+    .description(
+      'print the effective configuration, including the environment and defaults; secret values are not shown',
+    )
     .argument('[file]')
     .action(async (file: string | undefined) => cli.end(await show(cli, file)))
   config

@@ -7,7 +7,7 @@ export function devicesCommand(cli: Cli): Command {
   const devices = new Command('devices').description('manage power devices')
   devices
     .command('accept')
-    .description('trust a replacement device instead of the pinned one')
+    .description('trust a replacement device in place of the one seen before')
     .argument('<device>')
     .option('-y, --yes', 'do not ask for confirmation')
     .action(async (device: string, options: { yes?: boolean }) => cli.end(await accept(cli, device, options)))

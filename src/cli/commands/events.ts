@@ -89,7 +89,7 @@ async function follow(
   while (!stop.aborted) {
     const end = await readEvents(client.path, { host, code, after }, handlers, stop)
     if (stop.aborted) break
-    if (!warned && !end.ok) cli.terminal.err(`${end.sentence} Waiting for it.`)
+    if (!warned && !end.ok) cli.terminal.err(`${end.sentence} Retrying.`)
     warned = warned || !end.ok
     await pause(RETRY_MS, stop)
   }

@@ -10,7 +10,7 @@ export function guestWatchdogCommand(cli: Cli): Command {
       .command(verb)
       .description(description)
       .argument('<guest>', 'the name or ID of the VM')
-      .option('--cluster <name>', 'if several clusters have such a guest')
+      .option('--cluster <name>', 'the cluster to use, if several have such a guest')
       .option('--json', 'print JSON')
       .action(async (guest: string, _options, self: Command) => {
         const { runGuestWatchdog } = await import('../guest-watchdog.ts')

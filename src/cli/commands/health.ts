@@ -6,7 +6,7 @@ export function healthCommand(cli: Cli): Command {
   return new Command('health')
     .description('check whether the watchdog itself is healthy; exits with 0 only if it is')
     .option('--json', 'print JSON')
-    .option('--answers', 'exits with 0 if it responds at all, since a restart would not fix other problems')
+    .option('--answers', 'exit with 0 as long as the watchdog responds, since a restart would not fix other problems')
     .action(async (options: Options) => cli.end(await health(cli, options)))
 }
 

@@ -22,12 +22,15 @@ export function imagesCommand(cli: Cli): Command {
   images
     .command('check')
     .description(
-      'ask the registries for each image; exits with 1 if one is missing, or with 69 if one could not be checked',
+      'look up each image in its registry; exits with 1 if one is missing, or with 69 if one could not be checked',
     )
-    .argument('[path...]', 'files and folders; by default this folder, or with --config those of `images:`')
+    .argument(
+      '[path...]',
+      'files and folders to search; by default the current folder, or the paths under `images:` if --config is given',
+    )
     .option('--updates', 'also look for newer versions and digests')
     .option('--ignore <pattern>', 'leave out these images or files; * matches any text (repeatable)', collect)
-    .option('--plain-http <registry>', 'ask this registry without TLS (repeatable)', collectHost)
+    .option('--plain-http <registry>', 'connect to this registry without TLS (repeatable)', collectHost)
     .option('--all', 'also list the images that exist, and the references that were skipped')
     .option('--json', 'print JSON')
     .addHelpText(

@@ -25,7 +25,7 @@ export function initCommand(cli: Cli): Command {
       [],
     )
     .option('--wake-on-lan <name=mac>', 'wake a host that stays off when its power returns; may be repeated', collect)
-    .option('--gateway <address>', 'the reference target; by default the default gateway of this machine')
+    .option('--gateway <address>', 'the address to probe as a network check; by default this machine’s gateway')
     .addHelpText(
       'after',
       '\nExamples:\n  proxmox-watchdog init 192.168.1.205 --host pve1=192.168.1.105 --host pve2=192.168.1.106\n  proxmox-watchdog init 192.168.1.206 --driver shelly --host pve1=192.168.1.105@0',
@@ -42,7 +42,7 @@ async function initialise(cli: Cli, address: string, options: Options): Promise<
   if (options.output !== '-' && existsSync(options.output)) {
     return fail(cli, {
       exit: 'cannotCreate',
-      sentence: `${options.output} exists already, and is not overwritten. Choose another file with --output.`,
+      sentence: `${options.output} already exists and will not be overwritten. Choose another file with --output.`,
     })
   }
   const wrong = options.host.find((text) => !HOST.test(text))
@@ -90,7 +90,7 @@ async function initialise(cli: Cli, address: string, options: Options): Promise<
   )
   if (setup.numbering !== undefined) cli.terminal.out(setup.numbering)
   cli.terminal.out(
-    `Fill in what is commented out, then: proxmox-watchdog config check --devices --config ${options.output}`,
+    `Complete the commented-out lines, then run: proxmox-watchdog config check --devices --config ${options.output}`,
   )
   return 'ok'
 }
@@ -145,5 +145,5 @@ function warnUnmatched(cli: Cli, { text, name, outlet }: Host, outlets: readonly
   const aliases = outlets.flatMap(({ alias }) => alias?.trim() || [])
   const known = aliases.length === 0 ? 'none has a name' : `there are ${aliases.join(', ')}`
   const why = outlet === undefined ? `no outlet is called ${name} (${known})` : `there is no free outlet ${outlet}`
-  cli.terminal.err(`--host ${text}: ${why}. Fill its address in under \`hosts\` by hand.`)
+  cli.terminal.err(`--host ${text}: ${why}. Add the host under \`hosts\` by hand.`)
 }

@@ -85,7 +85,7 @@ function stripCommand(cli: Cli): Command {
 
 function gatewayCommand(cli: Cli): Command {
   return new Command('gateway')
-    .description('take the reference target down, or bring it back up')
+    .description('take the network gateway down, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'up']))
     .action(async (how: 'down' | 'up') => cli.end(await sendToLab(cli, { kind: `gateway-${how}` })))
 }

@@ -10,7 +10,7 @@ export function maintenanceCommand(cli: Cli): Command {
   return new Command('maintenance')
     .description('put a host into maintenance, so that it is monitored but not power-cycled')
     .argument('<host>')
-    .option('--for <duration>', 'how long, such as 2h; it ends by itself')
+    .option('--for <duration>', 'how long the maintenance lasts, such as 2h')
     .option('--end', 'end the maintenance now')
     .option('--reason <text>', 'the reason to record in the event history', 'by hand')
     .addHelpText(

@@ -10,7 +10,7 @@ const CHANGES = [
 
 export function nodesCommand(cli: Cli): Command {
   const nodes = new Command('nodes')
-    .description('manage the node package, which adds a boot gate, network rescue, metrics and crash logs')
+    .description('manage the node package, which adds boot-time checks, network repair, metrics and crash logs')
     .addHelpText(
       'after',
       '\nThese commands use SSH and need no running watchdog.\n\nExamples:\n  proxmox-watchdog nodes install --all\n  proxmox-watchdog nodes status pve2',
@@ -26,7 +26,10 @@ export function nodesCommand(cli: Cli): Command {
         cli.end(await changeNodes(cli, verb, names, options))
       })
   }
-  command('status', 'show each part of the package, by default on every node; exits with 0 if all is ok')
+  command(
+    'status',
+    'show the state of each component of the package, by default on every node; exits with 0 if all are healthy',
+  )
     .option('--json', 'print JSON')
     .action(async (names: string[], options: NodesOptions) => {
       const { showNodes } = await import('../node-package.ts')

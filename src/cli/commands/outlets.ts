@@ -26,9 +26,9 @@ export function outletsCommand(cli: Cli): Command {
       const { listOutlets } = await import('../outlets/outlets.ts')
       cli.end(await listOutlets(cli, options))
     })
-  addSwitchCommand(cli, outlets, 'on', 'turn on, and end any request that keeps it off')
-  addSwitchCommand(cli, outlets, 'off', 'turn off, for a while or until turned on again')
-    .option('--for <duration>', 'turn it on again after this, such as 2h')
+  addSwitchCommand(cli, outlets, 'on', 'turn an outlet on, and cancel any request to keep it off')
+  addSwitchCommand(cli, outlets, 'off', 'turn an outlet off for a set time or until it is turned on again')
+    .option('--for <duration>', 'turn it on again after this time, such as 2h')
     .option('--until-released', 'keep it off until `outlets on`')
   addSwitchCommand(cli, outlets, 'cycle', 'turn off, wait, and turn on').option(
     '--hold <duration>',

@@ -8,9 +8,9 @@ type Options = { readonly for?: string; readonly reason: string }
 
 export function pauseCommand(cli: Cli): Command {
   return new Command('pause')
-    .description('start no new power cycles, for one host or all; those in progress are completed')
+    .description('pause automatic power cycles for one host or for all; cycles in progress are completed')
     .argument('[host]', 'default: every host')
-    .option('--for <duration>', 'resume automatically after this, such as 2h')
+    .option('--for <duration>', 'resume automatically after this time, such as 2h')
     .option('--reason <text>', 'the reason to record in the event history', 'by hand')
     .addHelpText(
       'after',

@@ -4,7 +4,7 @@ import type { Exit } from '../exit-codes.ts'
 
 export function planCommand(cli: Cli): Command {
   return new Command('plan')
-    .description('show what the watchdog would do in an exported situation, without probing or switching anything')
+    .description('show what the watchdog would do given an exported state, without probing or switching anything')
     .argument('<file>', 'a file written by `state export`; - for standard input')
     .option('--json', 'print JSON')
     .addHelpText(
@@ -21,7 +21,7 @@ async function plan(cli: Cli, file: string, { json }: { readonly json?: boolean 
   if ('sentence' in read) return fail(cli, { exit: 'no', sentence: read.sentence })
   const parsed = parseSituation(read.value)
   if (!parsed.ok) {
-    const sentence = `${file} is not a situation file for this version of the watchdog:\n  ${parsed.sentences.join('\n  ')}`
+    const sentence = `${file} is not a state export from this version of the watchdog:\n  ${parsed.sentences.join('\n  ')}`
     return fail(cli, { exit: 'no', sentence })
   }
   const result = planSituation(parsed.situation)

@@ -32,7 +32,7 @@ export function proxmoxCommand(cli: Cli): Command {
     .action(async (options: RoleOptions) => cli.end(await printRoleCommands(cli, options)))
   proxmox
     .command('check')
-    .description('check each endpoint of each cluster and list missing privileges; exits with 0 if all is ok')
+    .description('check each endpoint of each cluster and list missing privileges; exits with 0 if all checks pass')
     .option('--json', 'print JSON')
     .action(async (options: { json?: boolean }) => cli.end(await check(cli, options)))
   return proxmox
@@ -45,7 +45,7 @@ async function printRoleCommands(cli: Cli, options: RoleOptions): Promise<Exit> 
     return fail(cli, { exit: 'usage', sentence: `${user} is not a Proxmox user name, such as watchdog@pve.` })
   }
   if (token !== false && !isTokenName(token))
-    return fail(cli, { exit: 'usage', sentence: `${token} cannot be the name of a token.` })
+    return fail(cli, { exit: 'usage', sentence: `${token} is not a valid token name.` })
   const major = Number(/^(\d+)/.exec(pve)?.[1] ?? 'NaN')
   if (!(major >= 7)) return fail(cli, { exit: 'usage', sentence: 'Proxmox VE 7, 8 and 9 are supported.' })
   const features = await featuresOf(cli, options.features)
@@ -70,7 +70,7 @@ async function featuresOf(cli: Cli, given: string | undefined) {
   const names = given.split(',').map((each) => each.trim())
   const unknown = names.find((each) => !isFeature(each))
   if (unknown === undefined) return among(names)
-  const sentence = `No feature is called ${unknown}; there are ${PROXMOX_FEATURES.join(', ')}, and all.`
+  const sentence = `Unknown feature ${unknown}. Valid features are ${PROXMOX_FEATURES.join(', ')}, and all.`
   return { ok: false as const, sentence }
 }
 

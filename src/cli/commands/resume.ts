@@ -4,7 +4,7 @@ import { sendOrder } from '../orders.ts'
 
 export function resumeCommand(cli: Cli): Command {
   return new Command('resume')
-    .description('end a pause; without a host, also end a dry run that the watchdog entered by itself')
+    .description('end a pause; without a host, also leave dry-run mode if the watchdog switched to it automatically')
     .argument('[host]', 'a host that was paused individually; by default the global pause is ended')
     .action(async (host: string | undefined) => cli.end(await sendOrder(cli, { order: 'resume', target: host ?? '*' })))
 }

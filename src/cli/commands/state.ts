@@ -14,7 +14,7 @@ export function stateCommand(cli: Cli): Command {
     .action(async (file: string) => cli.end(await backup(cli, file)))
   state
     .command('export')
-    .description('write the current situation as JSON for `plan FILE`; it contains no secrets')
+    .description('write the current state as JSON for `plan FILE`; it contains no secrets')
     .argument('[file]', 'the file to create; by default standard output')
     .action(async (file: string | undefined) => cli.end(await exportTo(cli, file)))
   return state
@@ -48,7 +48,7 @@ async function filesNotInBackup(directory: string): Promise<string[]> {
   const present = await readdir(directory).catch(() => Object.keys(OTHER_STATE_FILES))
   return [
     'the configuration file, and the environment variables of the service',
-    'the files that they name: secrets, SSH keys, certificates and scripts',
+    'the files that the configuration refers to: secrets, SSH keys, certificates and scripts',
     ...Object.entries(OTHER_STATE_FILES)
       .filter(([name]) => present.includes(name))
       .map(([name, what]) => `${join(directory, name)}: ${what}`),
@@ -69,6 +69,6 @@ async function exportTo(cli: Cli, file: string | undefined): Promise<Exit> {
   const { writeNewFile } = await import('../write-new.ts')
   const written = writeNewFile(file, `${text}\n`)
   if (!written.ok) return fail(cli, written)
-  cli.terminal.out(`The situation was written to ${file}.`)
+  cli.terminal.out(`The state was exported to ${file}.`)
   return 'ok'
 }

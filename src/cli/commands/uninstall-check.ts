@@ -7,7 +7,10 @@ export function uninstallCheckCommand(cli: Cli): Command {
     .description(
       'check whether the watchdog has left an outlet off or a timer armed; exits with 0 if it is safe to remove',
     )
-    .addHelpText('after', '\nWithout a running watchdog it reads the stored state and the breadcrumbs.')
+    .addHelpText(
+      'after',
+      '\nWithout a running watchdog it reads the stored state and the records of outlets that were turned off.',
+    )
     .action(async () => cli.end(await uninstallCheck(cli)))
 }
 
@@ -23,10 +26,10 @@ async function uninstallCheck(cli: Cli): Promise<Exit> {
   const left = status.ok ? leftoversFromStatus(status.value) : leftoversFromDirectory(dirname(found.client.path))
   if (!left.ok) return fail(cli, left)
   if (left.things.length === 0) {
-    cli.terminal.out('Nothing is off because of the watchdog, and none of its timers is armed: it can be removed.')
+    cli.terminal.out('The watchdog has not left any outlet off or any timer running, so it can be removed.')
     return 'ok'
   }
-  cli.terminal.out('Do not remove the watchdog yet. It would leave this behind:')
+  cli.terminal.out('Do not remove the watchdog yet. The following is still unfinished:')
   for (const thing of left.things) cli.terminal.out(`  ${thing}`)
   return 'no'
 }

@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
 import type { UpdateFlags } from '../updates.ts'
 
-const NOW = ['--now', 'do not wait for a window'] as const
+const NOW = ['--now', 'do not wait for an update window'] as const
 const NO_WAIT = ['--no-wait', 'return once the request is accepted'] as const
 const YES = ['-y, --yes', 'do not ask for confirmation'] as const
 
@@ -44,7 +44,7 @@ export function updatesCommand(cli: Cli): Command {
   choosing(add('run', 'start an update and follow it'))
     .option(...YES)
     .option(...NO_WAIT)
-  add('pause', 'take no further step; a migration, upgrade or reboot that has begun will finish')
+  add('pause', 'pause the update; a migration, upgrade or reboot in progress will finish first')
   add('resume', 'continue an update that is paused or has stopped, and follow it')
     .option(...NOW)
     .option(...NO_WAIT)

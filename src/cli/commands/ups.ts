@@ -52,8 +52,8 @@ Examples:
 
 function addAssumptionOptions(command: Command): Command {
   return command
-    .option('--ups <name...>', 'only these UPSes lose mains (default: all)')
-    .option('--mains-back-after <duration>', 'when mains returns (default: once everything is down)')
+    .option('--ups <name...>', 'the UPSes that lose mains power (default: all)')
+    .option('--mains-back-after <duration>', 'when mains power returns (default: once everything is shut down)')
     .option('--runtime <duration>', 'battery runtime to assume (default: what the UPS reports)')
     .option('--json', 'print JSON')
 }

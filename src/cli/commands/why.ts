@@ -15,7 +15,7 @@ type Options = {
 const TIMEOUT_MS = 30_000
 
 const EPILOGUE = `
-Exits with 0 if the cause is known, and with 1 if the record does not show it or there is no record.
+Exits with 0 if the cause is known, and with 1 if the logs do not show it or no reboot was recorded.
 
 Examples:
   proxmox-watchdog why pve2
@@ -30,7 +30,7 @@ export function whyCommand(cli: Cli): Command {
     .argument('[node]', 'the node name, CLUSTER/NODE, or its configured host name')
     .option(
       '--boot <number>',
-      'which reboot: -1 is the newest, -2 the one before, also in a journal of several boots',
+      'the reboot to explain: -1 is the latest, -2 the one before; also works with --journal',
       bootArgument,
       -1,
     )

@@ -22,7 +22,7 @@ export type RebootFiles = {
 
 type RebootAnalysis = Result<{ node: string; verdict: RebootVerdict }>
 
-const REMEDY = 'Write it with LC_ALL=C journalctl -b -1 -o short-iso-precise.'
+const REMEDY = 'Export the journal with LC_ALL=C journalctl -b -1 -o short-iso-precise.'
 
 /**
  * Determines the cause of a reboot from log files of any size, in any format that journalctl, rsyslog or dmesg writes.
@@ -42,7 +42,7 @@ export async function analyzeRebootFiles(
   if (netconsole?.ok === false) return netconsole
   const boots = boot === -1 ? journal.boots : journal.boots.slice(0, boot + 1)
   if (boot !== -1 && (files.current !== undefined || boots.length < 2)) {
-    const sentence = `--boot ${boot} is not in ${nameOf(files.journal)}, which holds ${count(journal.boots.length, 'boot')}.`
+    const sentence = `--boot ${boot} is not in ${nameOf(files.journal)}, which contains ${count(journal.boots.length, 'boot')}.`
     return { ok: false, sentence }
   }
   const next = current === undefined ? (boots.length > 1 ? boots.at(-1) : undefined) : current.boots[0]
@@ -59,7 +59,7 @@ export async function analyzeRebootFiles(
     also: netconsole === undefined ? {} : { netconsole: netconsole.lines },
   })
   if (next === undefined && verdict.confidence !== 'certain' && isLiveJournal(previous, now)) {
-    const sentence = `${nameOf(files.journal)} holds no reboot: its only boot is still running, and its last line is less than a minute old. Export more of the journal (-S), or the boot before (journalctl -b -1).`
+    const sentence = `${nameOf(files.journal)} contains no reboot: its only boot is still running, and its last line is less than a minute old. Export more of the journal (-S), or the boot before (journalctl -b -1).`
     return { ok: false, sentence }
   }
   const more: string[] = []
@@ -137,7 +137,7 @@ async function journalOf(file: string, max = 2): Promise<Result<Journal>> {
     return { ok: true, boots: lines, isCut: read.cut !== '' || PAGER_IN_THE_MIDDLE.test(last.trim()) }
   }
   const seen = first === undefined ? 'it is empty' : `it begins with “${shortened(first)}”`
-  return { ok: false, sentence: `${nameOf(file)} holds ${refusal ?? `no journal lines: ${seen}`}. ${REMEDY}` }
+  return { ok: false, sentence: `${nameOf(file)} contains ${refusal ?? `no journal lines: ${seen}`}. ${REMEDY}` }
 }
 
 /** Matches a time of day near the start of a line, which suggests a log line. */

@@ -118,9 +118,7 @@ class ProgressView {
   away(): void {
     if (!this.#isUnreachable) {
       this.clear()
-      this.#cli.terminal.err(
-        'The watchdog is not responding. Waiting for it: it continues the operation when it is back.',
-      )
+      this.#cli.terminal.err('The watchdog is not responding. Waiting for it to come back and continue the operation.')
     }
     this.#isUnreachable = true
   }

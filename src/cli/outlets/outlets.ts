@@ -112,7 +112,7 @@ function unknownTarget(status: Status, target: string): string {
   const hosts = status.hosts.filter(({ watchedOnly }) => !watchedOnly).map(({ name }) => name)
   const known =
     hosts.length === 0 ? 'no host has a power device' : `hosts with a power device: ${hosts.slice(0, 20).join(', ')}`
-  return `Neither a host nor an outlet (DEVICE/OUTLET) is called ${target}; ${known}. \`outlets list\` shows all outlets.`
+  return `There is no host or outlet (DEVICE/OUTLET) called ${target}; ${known}. \`outlets list\` shows all outlets.`
 }
 
 async function newestId(client: Client): Promise<Reply<number>> {
@@ -131,7 +131,7 @@ function describeSwitch(status: Status, subject: SwitchTarget, wanted: SwitchAct
     lines.push(
       times.protected === true
         ? 'It is protected, but will be switched anyway.'
-        : 'It is protected: this needs --protected.',
+        : 'It is protected: pass --protected to switch it.',
     )
   }
   return [...lines, switchSentence(wanted, times, '`outlets on`')].join('\n')

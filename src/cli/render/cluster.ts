@@ -173,7 +173,7 @@ function lrmOf({ lrm }: ClusterNode): Cell {
 
 function remarks(node: ClusterNode): string[] {
   return [
-    node.losingCostsQuorum === true ? 'losing it costs quorum' : '',
+    node.losingCostsQuorum === true ? 'needed for quorum' : '',
     node.haState === undefined || node.haState === 'online' ? '' : `HA: ${node.haState}`,
     node.rebootRequired === true ? 'reboot required' : '',
     (node.updatesPending ?? 0) > 0 ? count(node.updatesPending ?? 0, 'update') : '',

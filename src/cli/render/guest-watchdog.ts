@@ -11,7 +11,7 @@ const HEADLINES = {
   unfed: ['red', 'nothing feeds its watchdog'],
   paused: ['red', 'paused by its watchdog'],
   unknown: ['yellow', 'unknown whether its watchdog is fed'],
-  pending: ['yellow', 'its watchdog needs a restart of the VM'],
+  pending: ['yellow', 'restart the VM to activate its watchdog'],
   'not-running': ['yellow', 'not running'],
   none: ['yellow', 'no watchdog'],
 } as const
@@ -55,5 +55,5 @@ export function renderSetup({ verdict, system, guest, inside }: GuestWatchdogRes
   const chosen = asked ?? system
   const where = chosen === undefined ? 'Linux with systemd; see --os for others' : chosen
   const byAgent = inside === undefined || inside.module === 'missing' ? '' : `\nOr run: ${enable} --inside\n`
-  return `\nTo set up the guest (${where}), paste this as its administrator:\n\n${setupLines(chosen)}\n${byAgent}`
+  return `\nTo set up the guest (${where}), run this in it as an administrator:\n\n${setupLines(chosen)}\n${byAgent}`
 }

@@ -62,7 +62,7 @@ function remarks(guest: Guest): string[] {
   return [
     guest.lock === undefined ? '' : `locked: ${guest.lock}`,
     guest.task === undefined ? '' : `${guest.task} running`,
-    guest.backedUp === false && !guest.template ? 'in no enabled backup job' : '',
+    guest.backedUp === false && !guest.template ? 'not in any enabled backup job' : '',
   ].filter((text) => text !== '')
 }
 

@@ -19,7 +19,7 @@ export function renderPlan(plan: Plan, canvas: Canvas): string {
   if (plan.tells.length === 0 && plan.does.length === 0) lines.push('  No events and no actions.')
   for (const { severity, sentence } of plan.tells) lines.push(indented('event', `${severity}: ${sentence}`, canvas))
   for (const sentence of plan.does) lines.push(indented('action', `${sentence}.`, canvas))
-  if (plan.againInMs !== undefined && plan.againInMs < 1000) lines.push('  The step after it follows immediately.')
+  if (plan.againInMs !== undefined && plan.againInMs < 1000) lines.push('  Another step follows immediately.')
   return lines.join('\n')
 }
 

@@ -15,7 +15,7 @@ export function renderProxmoxCheck(check: ClusterCheck, canvas: Canvas): string 
   const lines = [`${paint('bold', `Cluster ${sanitizeLine(check.cluster)}`)}: ${word}`]
   for (const endpoint of check.endpoints) lines.push(...endpointLines(endpoint, canvas))
   if (check.endpoints.length === 0) lines.push('  No endpoint is configured, so it cannot be checked.')
-  if (check.features.length > 0) lines.push('', '  What its token may do:')
+  if (check.features.length > 0) lines.push('', '  Permissions of the API token:')
   for (const feature of check.features) lines.push(...featureLines(feature, canvas))
   if (check.mend.length > 0) {
     lines.push('', wrap('  To fix it, run the output of this command as root on a node of the cluster:', columns, '  '))

@@ -130,7 +130,7 @@ async function validateSituation(value: unknown, what: string): Promise<Result<{
   const { parseSituation } = await import('../../api/situation.ts')
   const parsed = parseSituation(value)
   if (parsed.ok) return parsed
-  const sentence = `${what} is not a situation file of this version of the watchdog:\n  ${parsed.sentences.join('\n  ')}`
+  const sentence = `${what} is not a state export from this version of the watchdog:\n  ${parsed.sentences.join('\n  ')}`
   return { ok: false, exit: 'no', sentence }
 }
 

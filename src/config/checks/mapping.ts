@@ -84,7 +84,7 @@ function sharedOutlets({ hosts }: ConfigOutline): ConfigFinding[] {
       const message =
         first.host === host
           ? `${what} is given twice for ${host.name ?? 'this host'}`
-          : `${what} already feeds ${first.host.name ?? 'another host'}; cutting it would cut both hosts`
+          : `${what} already feeds ${first.host.name ?? 'another host'}; turning it off would power off both hosts`
       return [{ path: ref.outlet === '' ? ref.path : [...ref.path, 'outlet'], first: first.ref.path, message }]
     }),
   )

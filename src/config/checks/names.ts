@@ -38,7 +38,7 @@ function referencesNamedLikeHosts({ hosts, references }: ConfigOutline): ConfigF
   return references.flatMap(({ name, path }) => {
     const host = hosts.find((other) => other.name === name)
     if (name === undefined || host === undefined) return []
-    const message = `${name} is already the name of a host; a reference needs its own`
+    const message = `${name} is already the name of a host; give the reference a different name`
     return [{ path: [...path, 'name'], first: [...host.path, 'name'], message }]
   })
 }

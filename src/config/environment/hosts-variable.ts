@@ -38,7 +38,7 @@ function parseEntry(entry: string): ListedHost | string {
   const groups = ENTRY.exec(entry)?.groups
   if (groups === undefined) return 'NAME=ADDRESS@OUTLET is expected, with commas between the hosts'
   const { name = '', bracketed, bare, outlet } = groups
-  if (!entryName().safeParse(name).success) return `${name} cannot be the name of a host`
+  if (!entryName().safeParse(name).success) return `${name} is not a valid host name`
   const address = bracketed ?? bare ?? ''
   if (bracketed === undefined && isIP(address) === 6) return 'an IPv6 address is written in brackets, without a port'
   if (!isNetworkAddress(address)) return 'a host name or an IP address is expected after =, without scheme and port'

@@ -84,7 +84,7 @@ class Overlay {
     for (const name of needsStrip ? KASA_VARIABLES : []) if (!given.includes(name)) missing.add(name)
     for (const name of missing) {
       const example = name === 'HOSTS' ? ', such as pve1=192.168.1.105@0' : ''
-      const message = `is not set${example}; without a configuration file it is needed beside ${given.join(', ')}`
+      const message = `is not set${example}; without a configuration file it is required together with ${given.join(', ')}`
       this.#problem(name, message)
     }
   }
@@ -97,7 +97,7 @@ class Overlay {
     for (const name of given.filter((name) => readVariable(this.#env, name) === PLACEHOLDER)) {
       const example = VARIABLES.find((known) => known.name === name)?.example ?? ''
       const suchAs = name === 'KASA_PASSWORD' ? '' : `, such as ${example}`
-      this.#problem(name, `still holds the placeholder ${PLACEHOLDER}: put your own value there${suchAs}`)
+      this.#problem(name, `is still set to the placeholder ${PLACEHOLDER}: replace it with your own value${suchAs}`)
     }
   }
 

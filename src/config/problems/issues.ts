@@ -33,7 +33,7 @@ function translate(issue: Issue, base: Path, context: IssueContext): Problem[] {
   const path = [...base, ...(issue.path as Path)]
   const probe = suggestProbeEntry(path, context)
   if (probe !== undefined) {
-    const message = 'a probe is the name of its kind, or a map of that name to its settings'
+    const message = 'a probe must be a probe type, or a map from the type to its settings'
     return [problemOf(message, probe.path, context, { instead: [probe.line], showShape: false })]
   }
   const host = suggestHostEntry(path, context)

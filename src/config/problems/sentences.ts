@@ -43,7 +43,7 @@ export function oneOf(values: readonly unknown[]): string {
 function describeBound(low: boolean, issue: z.core.$ZodRawIssue): string {
   const limit = Number(low ? issue.minimum : issue.maximum)
   if (issue.origin === 'string')
-    return low && limit === 1 ? 'this may not be empty' : `${boundPrefix(low)} ${limit} characters are expected`
+    return low && limit === 1 ? 'this must not be empty' : `${boundPrefix(low)} ${limit} characters are expected`
   if (issue.origin === 'array')
     return `${boundPrefix(low)} ${limit} ${limit === 1 ? 'entry is' : 'entries are'} expected`
   // Do not print JavaScript's maximum safe integer as a limit, since it would not help the user.

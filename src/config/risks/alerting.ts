@@ -64,8 +64,8 @@ export const unusedChannel: RiskRule = ({ alerting }): Risk[] => {
   return [
     {
       code: 'channel-unused',
-      sentence: `No receiver has ${joinNames(unused)} in its chain.`,
-      remedy: 'Put it into a chain of `alerts.receivers`, or remove it.',
+      sentence: `No receiver sends alerts to ${joinNames(unused)}.`,
+      remedy: 'Add it to a `chain` under `alerts.receivers`, or remove it.',
     },
   ]
 }

@@ -76,7 +76,7 @@ export const weakProbes: RiskRule = ({ hosts }) => {
       : [
           {
             code: 'kernel-only' as const,
-            sentence: `The probes of ${names(kernelOnly)} prove only that the kernel runs: a host whose userland is dead looks healthy.`,
+            sentence: `The probes of ${names(kernelOnly)} only check that the kernel is running: a host whose services have hung would look healthy.`,
             remedy: 'Add a probe that tests a service, such as `https` (Proxmox, port 8006) or `tcp` with a banner.',
           },
         ]),
@@ -140,7 +140,7 @@ export const addressMistyped: RiskRule = (configuration) =>
     return [
       {
         code: 'address-mistyped',
-        sentence: `${address} of ${name} has a letter where an IP address has a digit, and so is looked up as a name.`,
+        sentence: `${address} of ${name} looks like an IP address with a letter in place of a digit, so it is treated as a host name.`,
         remedy: `Write \`address: ${meant}\`.`,
       },
     ]

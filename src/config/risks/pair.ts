@@ -29,7 +29,8 @@ export const planNeedsEtcd: RiskRule = ({ pair, ups }) => {
   return [
     {
       code: 'plan-needs-etcd',
-      sentence: 'The power failure plan needs etcd for every step: it stops if it shuts down most of etcd’s members.',
+      sentence:
+        'The power failure plan needs etcd for every step: it cannot continue once a majority of the etcd members is shut down.',
       remedy: 'Keep a majority of etcd’s members, and one instance, on machines that the plan does not shut down.',
     },
   ]

@@ -25,7 +25,7 @@ export const noShutdownMethodRisk: RiskRule = ({ ups }) => {
     {
       code: 'no-way-down',
       sentence: `On battery there is no way to shut ${joinNames(stuck)} down: ${stuck.length === 1 ? 'it runs' : 'they run'} until the battery is empty.`,
-      remedy: 'Add the API of the cluster under `proxmox`, with `ssh` for when it has no quorum.',
+      remedy: 'Add the API of the cluster under `proxmox`, and `ssh` as a fallback in case the cluster loses quorum.',
     },
   ]
 }

@@ -44,7 +44,7 @@ export const receiver = section({
   until: z
     .enum(['delivered', 'acknowledged'])
     .default('delivered')
-    .describe('What confirms a message: the service accepting it, or a person running `alerts ack`.'),
+    .describe('When a message counts as confirmed: once the service accepts it, or once someone runs `alerts ack`.'),
 })
 
 export const route = section(
@@ -135,14 +135,16 @@ export const alerts = section({
     .array(z.string().min(1))
     .max(MAX_ENTRIES)
     .prefault([])
-    .describe('Names of the watchdog’s own alerts that are never raised (docs/codes.md).'),
+    .describe('Names of built-in alerts to disable (docs/codes.md).'),
   drill: section({
     everyMs: duration(0, MAX_TIMER_MS)
       .prefault('24h')
-      .describe('Time between two drills of all channels. `0s` disables automatic drills.'),
+      .describe('How often a test alert is sent through all channels. `0s` disables these automatic tests.'),
     atMinute: timeOfDay()
       .optional()
-      .describe('The time of day for drills, such as `"09:00"`. Without it, `every` counts from the last drill.'),
+      .describe(
+        'The time of day for the test alert, such as `"09:00"`. If it is not set, `every` is counted from the previous test.',
+      ),
   })
     .prefault({})
     .describe('Sends a test message through every channel regularly, to find a broken one before it is needed.'),

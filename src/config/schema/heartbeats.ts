@@ -20,7 +20,7 @@ export function heartbeat(heartbeats: Registries['heartbeats']) {
       every: duration(12_000, DAY_MS)
         .prefault('60s')
         .describe(
-          'Time between two heartbeats. Services accept at most five per minute. For `uptime-kuma`, give the heartbeat interval of its monitor: it is called three times per interval, since it tolerates no late call.',
+          'Time between two heartbeats. Services accept at most five per minute. For `uptime-kuma`, use the heartbeat interval of the monitor; three heartbeats are sent per interval, because Uptime Kuma has no grace period.',
         ),
     })
   })
@@ -53,7 +53,7 @@ export function deadman(probes: Registries['probes']) {
       .max(MAX_ENTRIES)
       .prefault([])
       .describe(
-        'Senders whose heartbeats are expected. One that stops sending, or says that it is unhealthy, is reported through the channels.',
+        'Senders whose heartbeats are expected. An alert fires if one of them stops sending or reports that it is unhealthy.',
       ),
     probe: z
       .array(

@@ -32,12 +32,12 @@ export function host(probes: Registries['probes']) {
     cluster: entryName()
       .default('default')
       .describe(
-        'The cluster that the host belongs to. If too many hosts of one cluster stop responding at once, the watchdog suspects a shared cause and holds back.',
+        'The cluster that the host belongs to. If too many hosts of one cluster stop responding at once, the watchdog assumes a common cause and does not power-cycle them right away.',
       ),
     node: entryName()
       .optional()
       .describe(
-        'Name of its Proxmox node, or `none` if it is not one. Needed only if neither its name nor its address identifies the node.',
+        'The host’s node name in Proxmox, or `none` if the host is not a Proxmox node. Needed only if the node cannot be identified by the host’s name or address.',
       ),
     probes: probeList(probes, DEFAULT_HOST_PROBES).describe(
       'The probes to run in each round, each given by name or as a map with settings. Any reply counts as a sign of life.',

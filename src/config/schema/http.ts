@@ -51,20 +51,20 @@ const openId = section({
 
 export const http = section({
   listen: networkAddress().default('0.0.0.0').describe('Address to listen on.'),
-  port: port().default(8000).describe('TCP port of the page, /metrics, /healthz, /readyz and /api/v1.'),
+  port: port().default(8000).describe('TCP port of the web page, /metrics, /healthz, /readyz and /api/v1.'),
   url: z
     .string()
     .refine(isPlainUrl, 'an address such as https://watchdog.example.org is expected, without login, query or fragment')
     .transform((url) => new URL(url).href.replace(/\/+$/, ''))
     .optional()
     .describe(
-      'The public URL of the page, used for links in notifications. Unless it is `localhost` or a loopback address, requests from this machine also need a login.',
+      'The public URL of the web page, used for links in notifications. Unless it is `localhost` or a loopback address, requests from this machine also need a login.',
     ),
   read: z
     .enum(['local', 'everybody', 'login'])
     .default('local')
     .describe(
-      'Who may read without a login. `local`: this machine may read the page, unless `url` names another host; the read-only API, /metrics and /pve are open to everybody. `everybody`: the page is, too. `login`: all of them need a login or a token.',
+      'Who may read without a login. `local`: the read-only API, /metrics and /pve are open to everybody, but the web page only to this machine, and only if `url` does not name another host. `everybody`: the web page is open to everybody as well. `login`: all of them need a login or a token.',
     ),
   tls: tls
     .optional()
@@ -79,4 +79,4 @@ export const http = section({
     error: 'http.url is needed too: the provider redirects users back to that address',
   })
   .prefault({})
-  .describe('The page, metrics and the HTTP API, and who may use them. See docs/access.md.')
+  .describe('Settings and access control for the web page, metrics and HTTP API. See docs/access.md.')

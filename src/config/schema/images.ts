@@ -51,7 +51,7 @@ export const images = section({
 })
   .refine(
     ({ paths, repositories }) => paths?.length + repositories?.length !== 0,
-    'name paths or repositories to check',
+    'at least one entry under `paths` or `repositories` is expected',
   )
   .optional()
   .describe('Reports container images that are missing or have an update (docs/images.md).')

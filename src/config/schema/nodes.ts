@@ -58,17 +58,17 @@ const networkRescue = section({
   enabled: z
     .boolean()
     .default(true)
-    .describe('Enables the network rescue. With `mode: dry-run` the nodes only log what they would do.'),
+    .describe('Lets the nodes repair their own network. With `mode: dry-run` the nodes only log what they would do.'),
   ignore: z
     .array(z.string().regex(/^\w[\w.-]{0,14}$/, 'the name of an interface, such as vmbr1, is expected'))
     .prefault([])
-    .describe('Bridges to leave alone.'),
+    .describe('Bridges that are never repaired.'),
   intervalMs: duration(MINUTE_MS, 24 * 60 * MINUTE_MS)
     .prefault('3m')
-    .describe('Minimum time between two rescues.'),
+    .describe('Minimum time between two repair attempts.'),
   waitMs: duration(0, 60 * MINUTE_MS)
     .prefault('3m')
-    .describe('How long the power cycle of a node that is down waits for its rescue.'),
+    .describe('How long to wait for an unreachable node to repair its network before it is power-cycled.'),
 })
 
 export const nodes = section({
@@ -82,7 +82,7 @@ export const nodes = section({
   pinInterfaces: z
     .boolean()
     .default(false)
-    .describe('Keep the current names of the network cards, by their MAC addresses.'),
+    .describe('Pin the current names of the network interfaces to their MAC addresses.'),
   witnesses: z
     .boolean()
     .default(false)
@@ -92,7 +92,7 @@ export const nodes = section({
     .refine((text) => isIP(text) !== 0 && !text.includes('%'), 'an IP address is expected')
     .optional()
     .describe(
-      'Where the nodes send netconsole. By default `netconsole.listen`, or else the address that SSH comes from.',
+      'The address to which the nodes send netconsole messages. By default `netconsole.listen`, or else the source address of the SSH connection.',
     ),
   textfileDirectory: z
     .string()

@@ -33,7 +33,10 @@ export const pair = section({
     .default('/proxmox-watchdog')
     .describe('The key prefix in etcd. Instances with the same prefix share one leader.'),
   name: entryName().optional().describe('The name of this instance. Default: the name of the machine.'),
-  observer: z.boolean().default(false).describe('This instance only reports what it sees, and never leads.'),
+  observer: z
+    .boolean()
+    .default(false)
+    .describe('This instance only reports its probe results and never becomes the leader.'),
   tls: tls
     .optional()
     .describe('Certificates for https endpoints. A relative path is resolved against the folder of this file.'),
@@ -48,16 +51,16 @@ export const pair = section({
     .max(8)
     .default(1)
     .describe(
-      'How many other instances must have probed a host before it is power-cycled. With fewer, the `alone` guard blocks the power cycle.',
+      'How many other instances must have probed a host before it is power-cycled. With fewer, the power cycle is delayed (see `aloneFor`).',
     ),
   aloneForMs: duration(0, 86_400_000)
     .prefault('15m')
-    .describe('How long the `alone` guard delays the power cycle of a dead host.'),
+    .describe('How long the power cycle of a dead host is delayed if too few other instances have probed it.'),
   whenAlone: z
     .enum(['act', 'hold'])
     .default('act')
     .describe(
-      'After `aloneFor`, the leader decides by its own probes (`act`), or keeps waiting for witnesses (`hold`).',
+      'After `aloneFor`, the leader either relies on its own probes (`act`) or keeps waiting for the other instances (`hold`).',
     ),
 })
   .refine(({ timeoutMs, leaseMs }) => !(3 * timeoutMs > leaseMs), {

@@ -16,7 +16,9 @@ const endpoint = section({
     .describe('The API URL of one node. Use the node’s own address, not one that several nodes share.'),
   node: entryName()
     .optional()
-    .describe('The name that the node has in the cluster. If another node answers at this URL, that is reported.'),
+    .describe(
+      'The name that the node has in the cluster. The watchdog reports it if a different node responds at this URL.',
+    ),
   tls: pinning().optional(),
 })
 
@@ -96,7 +98,7 @@ export const guests = section({
     .enum(['none', 'read', 'manage'])
     .default('none')
     .describe(
-      'What `proxmox role` grants and `audit` expects for the watchdogs of VMs. `read`: read files in VMs. ' +
+      'The privileges for VM watchdog devices that `proxmox role` grants and `audit` checks. `read`: read files in VMs. ' +
         '`manage`: also add the device and run commands in VMs (docs/guest-watchdogs.md).',
     ),
   recover: z
@@ -112,7 +114,7 @@ export const guests = section({
       .describe('How long a VM must be unresponsive before it is reset.'),
     bootGraceMs: duration(MINUTE_MS, DAY_MS)
       .prefault('10m')
-      .describe('How long after a start or reset a VM is left alone.'),
+      .describe('How long a VM may take to boot before it can be reset.'),
     maxResetsPerOutage: z
       .int()
       .min(1)
@@ -122,7 +124,7 @@ export const guests = section({
     maxResetsPerDay: z.int().min(1).max(100).default(4).describe('Maximum number of resets of one VM in any 24 hours.'),
     clearAfterHealthyMs: duration(MINUTE_MS, DAY_MS)
       .prefault('30m')
-      .describe('An outage is over once the agent has answered for this long.'),
+      .describe('An outage ends once the guest agent has been responding for this long.'),
   })
     .prefault({})
     .describe('Timing and limits for `recover`.'),

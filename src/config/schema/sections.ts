@@ -37,7 +37,9 @@ export const history = section({
 export const rounds = section({
   intervalMs: duration(100, HOUR_MS)
     .prefault('30s')
-    .describe('Time between the starts of two rounds. It must be longer than the timeout of every probe.'),
+    .describe(
+      'Time from the start of one round of probes to the start of the next. It must be longer than the timeout of every probe.',
+    ),
   failureThreshold: z
     .int()
     .min(1)
@@ -90,19 +92,19 @@ export const recovery = section({
     .describe('What to do if a host’s kernel responds but its services do not: `alert` only, or `cycle`.'),
   heldAlertAfterMs: duration(0, MAX_TIMER_MS)
     .prefault('15m')
-    .describe('An alert fires if a guard blocks the power cycle of a dead host for longer than this.'),
+    .describe('An alert fires if a safety check blocks the power cycle of a dead host for longer than this.'),
   standbyWatts: z
     .number()
     .min(0)
     .max(1000)
     .default(5)
     .describe(
-      'A host that is not responding and draws this many watts or fewer was shut down rather than hung: it is reported, but not power-cycled. 0 turns that off.',
+      'A host that is not responding and draws this many watts or fewer is assumed to be shut down rather than hung. It is reported, but not power-cycled. 0 disables this check.',
     ),
   stormCanaryAfterMs: duration(0, MAX_TIMER_MS)
     .prefault('30m')
     .describe(
-      'When too many hosts stop responding at once while the references respond, one host is power-cycled as a trial after this time.',
+      'If too many hosts stop responding at once although the network is healthy, one of them is power-cycled as a test after this time.',
     ),
 })
   .prefault({})

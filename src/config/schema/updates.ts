@@ -30,7 +30,10 @@ export const updates = section({
     .prefault([])
     .describe('When the update of a host may begin, such as `saturday 02:00-05:00`. Default: at any time.'),
   timeZone: timeZone().optional().describe('Time zone of the windows. Default: this machine’s time zone.'),
-  automatic: z.boolean().default(false).describe('Start a run whenever a window opens.'),
+  automatic: z
+    .boolean()
+    .default(false)
+    .describe('Start an update automatically at the beginning of each update window.'),
   blockingAlerts: z
     .array(matcher())
     .max(MAX_ENTRIES)
@@ -71,7 +74,9 @@ export const updates = section({
     .min(10)
     .max(400)
     .default(90)
-    .describe('How much of a node’s memory may be allocated after a migration, in percent. Above 100 overcommits.'),
+    .describe(
+      'How much of a node’s memory may be allocated after a migration, in percent. Values above 100 allow overcommitment.',
+    ),
   minChargePercent: z
     .number()
     .min(0)
@@ -89,7 +94,7 @@ export const updates = section({
       '`cycle` power-cycles a host whose reboot hangs, and boots the previous kernel if its boot loader allows that.',
     ),
   waitDeadlineMs: deadline('45m').describe(
-    'How long a run waits for a backup, a lock, Ceph or an alert before it stops.',
+    'How long an update may be blocked by a backup, a lock, Ceph or an alert before it stops.',
   ),
   migrationDeadlineMs: deadline('1h').describe('How long one migration may take.'),
   upgradeDeadlineMs: deadline('1h').describe('How long the upgrade of one host may take. dpkg is never killed.'),

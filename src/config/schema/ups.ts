@@ -16,11 +16,11 @@ const unit = section(
     port: port().default(3493).describe('TCP port of upsd.'),
     upsName: z
       .string()
-      .regex(/^[\w.-]{1,64}$/, 'the name of a UPS at upsd is expected, such as ups')
+      .regex(/^[\w.-]{1,64}$/, 'the name of a UPS in upsd is expected, such as ups')
       .default('ups')
       .describe('The name of the UPS in upsd, as `upsc -l` lists it.'),
     login: section({
-      username: z.string().min(1).describe('A user of upsd.users with `upsmon secondary`.'),
+      username: z.string().min(1).describe('A user in upsd.users with `upsmon secondary`.'),
       password: secret().describe('The password of the upsd user.'),
     })
       .optional()
@@ -32,7 +32,7 @@ const unit = section(
     deadMs: duration(5_000, 10 * MINUTE_MS)
       .prefault('15s')
       .describe(
-        'With no reply for longer than this, the UPS counts as not responding. If it was last seen on battery, it still counts as on battery.',
+        'The UPS is considered unreachable after this long without a reply. If it was last seen on battery, it is assumed to still be on battery.',
       ),
   },
   { deadMs: 'deadAfter' },
@@ -122,7 +122,7 @@ export const ups = section(
     marginMs: duration(0, HOUR_MS).prefault('2m').describe('Battery runtime that the plan keeps in reserve.'),
     guestDownMs: duration(5_000, HOUR_MS)
       .prefault('3m')
-      .describe('Shutdown timeout for a guest without a `down=` of its own.'),
+      .describe('Shutdown timeout for guests that have no `down=` in their Proxmox startup settings.'),
     guestDeadlineMs: duration(10_000, HOUR_MS)
       .prefault('5m')
       .describe('After this time a node is shut down even if guests are still running.'),
@@ -134,11 +134,15 @@ export const ups = section(
       .describe('A node that has not shut down after this time is reported.'),
     haDeadlineMs: duration(10_000, HOUR_MS)
       .prefault('2m')
-      .describe('How long HA may take to disarm. Before pve-ha-manager 5.1.3, its LRMs get ten more minutes.'),
+      .describe(
+        'How long HA may take to disarm. With pve-ha-manager older than 5.1.3, ten more minutes are allowed for the local resource managers.',
+      ),
     stableMs: duration(0, 24 * HOUR_MS)
       .prefault('5m')
       .describe('How long mains power must last before it counts as restored.'),
-    returnChargePercent: percent().default(20).describe('No host is started below this charge, in percent.'),
+    returnChargePercent: percent()
+      .default(20)
+      .describe('Hosts are not started until the battery charge has reached this percentage.'),
     firmwareWaitMs: duration(0, HOUR_MS).prefault('2m').describe('How long a host may take to start by itself.'),
     bootPatienceMs: duration(MINUTE_MS, 4 * HOUR_MS)
       .prefault('10m')

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MAX_FILE_BYTES, readDocument } from './document.ts'
 
-const TOO_MANY = 'the file has more than 1,000,000 keys and values, aliases (*name) counted each time'
+const TOO_MANY = 'the file has more than 1,000,000 keys and values after expanding aliases (*name)'
 const read = (text: string) => readDocument(text, 'f.yaml')
 const messages = (text: string) => read(text).problems.map(({ message }) => message)
 

@@ -13,7 +13,7 @@ export const TOO_DEEP = `lists and maps are nested more than ${MAX_DEPTH} deep`
  * The limit is hard-coded in this message, because formatting `MAX_VALUES` as a number would add 20 ms to the startup
  * time.
  */
-export const TOO_MANY = 'the file has more than 1,000,000 keys and values, aliases (*name) counted each time'
+export const TOO_MANY = 'the file has more than 1,000,000 keys and values after expanding aliases (*name)'
 
 type ConversionError = { readonly offset: number; readonly path: Path; readonly message: string }
 

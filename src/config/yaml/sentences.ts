@@ -1,10 +1,10 @@
 const SENTENCES: Readonly<Record<string, string>> = {
   ALIAS_PROPS: 'an alias (*name) takes neither a tag nor an anchor',
   BAD_ALIAS: 'the alias (*name) is not well-formed',
-  BAD_COLLECTION_TYPE: 'the tag does not fit what follows it',
+  BAD_COLLECTION_TYPE: 'the tag does not match the type of its value',
   BAD_DIRECTIVE: 'the directive (%...) is not known',
-  BAD_DQ_ESCAPE: 'a backslash in "double quotes" begins an escape that does not exist; use \'single quotes\'',
-  BAD_INDENT: 'the indentation does not fit the lines above, or a bracket is not closed',
+  BAD_DQ_ESCAPE: 'a backslash in "double quotes" starts an invalid escape sequence; use \'single quotes\'',
+  BAD_INDENT: 'the indentation does not match the lines above, or a bracket is not closed',
   BAD_PROP_ORDER: 'anchors and tags go after the `-`, `?` or `:`',
   BAD_SCALAR_START: 'a value that begins with this character must be quoted',
   BLOCK_AS_IMPLICIT_KEY:
@@ -34,5 +34,5 @@ export function yamlSentence(code: string, text: string, offset: number): string
     const key = /^["']?([\w.-]{1,64})["']?\s*:/.exec(text.slice(offset, offset + 80))?.[1]
     return key === undefined ? 'a key is given twice in one map' : `\`${key}\` is given twice in one map`
   }
-  return `${NOT_YAML}${SENTENCES[code] ?? 'the text cannot be understood'}`
+  return `${NOT_YAML}${SENTENCES[code] ?? 'the text cannot be parsed'}`
 }
