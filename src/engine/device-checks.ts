@@ -76,7 +76,7 @@ export class DeviceChecks {
   }
 
   #inUse(device: string): boolean {
-    // Without a leader, operations make no progress, so only a check can reveal the device's state.
+    // While there is no leader, power operations make no progress, so the device must be checked anyway.
     if (this.#engine.state.roundNow.now?.pair?.role === 'detached') return false
     return Object.values(this.#engine.state.intents).some(({ legs }) => legs.some(({ ref }) => ref.device === device))
   }

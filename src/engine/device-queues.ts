@@ -24,7 +24,7 @@ export type DeviceCheckResult = Result<
   CodedFailure
 >
 
-/** A last-resort timeout. Drivers time out much earlier, but a stuck one must not block an ON forever. */
+/** A last-resort timeout. Drivers time out much earlier, but a stuck one must not block a power-on command forever. */
 export const CALL_LIMIT_MS = 900_000
 const DRIVER_FAILED = 'driver-failed'
 
@@ -37,7 +37,7 @@ export class DeviceQueues {
   readonly #clock: Clock
   readonly #queueTails = new Map<string, Promise<unknown>>()
   readonly #runningChecks = new Map<string, AbortController>()
-  /** The OFF commands that are in flight. */
+  /** The power-off commands that are in flight. */
   readonly #offsInFlight = new Set<{ readonly isWanted: () => boolean; readonly end: AbortController }>()
   readonly #commands = new Set<Promise<unknown>>()
   readonly #closing = new AbortController()
@@ -90,15 +90,16 @@ export class DeviceQueues {
   }
 
   /**
-   * Aborts every OFF in flight that is no longer wanted. With a fence agent, an OFF can take a minute to take effect.
+   * Aborts every power-off command in flight that is no longer wanted. With a fence agent, one can take a minute to
+   * take effect.
    */
   abortUnwantedOffs(): void {
     for (const off of this.#offsInFlight) if (!off.isWanted()) off.end.abort()
   }
 
   /**
-   * Returns the time left to send a command, in milliseconds of the command's clock. The wall clock is checked too,
-   * because the monotonic clock stops while the machine is suspended.
+   * Returns the milliseconds left until a command's send deadline. The wall clock is checked too, because the monotonic
+   * clock stops while the machine is suspended.
    */
   #timeLeftMs({ sendBefore }: Command): number {
     const now = this.#clock.now()
@@ -110,7 +111,7 @@ export class DeviceQueues {
     const off = { isWanted, end: new AbortController() }
     this.#offsInFlight.add(off)
     if (this.#closing.signal.aborted) off.end.abort()
-    // Devices run in real time, even if the clock is scaled.
+    // Convert to real time, because devices do not follow the simulator's accelerated clock.
     const withinMs = Math.min(OFF_SEND_DEADLINE_MS, this.#timeLeftMs(command) / this.#clock.pace)
     try {
       return this.#reading(await device.turnOff(command.ref.outlet, off.end.signal, withinMs, command.armSeconds))

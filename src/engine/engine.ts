@@ -29,12 +29,12 @@ export type EngineParts = {
   readonly actions?: Pick<Actions, 'run'>
   /** Returns undefined until rolling updates are configured and loaded. */
   readonly updates?: () => UpdatesPart | undefined
-  /** Sends one magic packet. Never rejects. */
+  /** Sends one Wake-on-LAN packet. Never rejects. */
   readonly wakeOnLan?: (to: WakeOnLan) => Promise<Result> | undefined
-  /** Undefined on a standalone instance. */
+  /** The leader election. Undefined on a standalone instance. */
   readonly leadership?: Leadership
   readonly state: State
-  /** Called with each event after its commit, even if the commit failed. */
+  /** Called with each event after the attempt to store it, even if that failed. */
   readonly onEvents: (event: Event) => void
   /**
    * Called with the alerts for the inbox after their commit. If the commit failed, `committed` is false, and the alerts
@@ -104,7 +104,7 @@ export class Engine {
     for (const check of [...this.#idleListeners]) check()
   }
 
-  /** See `ServiceJournal.write`. */
+  /** Commits a service's changes, and returns whether they were stored. It implements `ServiceJournal.write`. */
   write(changes: readonly ServiceChange[]): boolean {
     if (this.#deciding) return false
     const before = this.state
@@ -121,7 +121,9 @@ export class Engine {
     return this.#submitOrder({ kind: 'operator', order })
   }
 
-  /** Submits an update order. Only call it once `updates` is loaded, because that part produces the response. */
+  /**
+   * Submits a command for rolling updates. The update module must be loaded first, because it produces the response.
+   */
   orderUpdate(order: UpdateOrder): Promise<OrderAnswer> {
     return this.#submitOrder({ kind: 'update-order', order })
   }
@@ -180,7 +182,7 @@ export class Engine {
     const decision = leadership?.decide(this.state, input, now, slice) ?? decide(this.state, input, now, slice)
     const before = this.#memory.settled
     const { outcome, incoming } = this.#memory.take(decision)
-    // A postponement is stored in the power failure row, which is too large for the reserve.
+    // A postponed shutdown is stored in the power failure record, which is too large for the reserved disk space.
     const isPostponement = input.kind === 'operator' && input.order.order === 'postpone'
     const isLost = !outcome.ok && isStandingOrder(input) && (isPostponement || !this.#memory.reserve(decision))
     this.#parts.queues.abortUnwantedOffs()
@@ -220,8 +222,8 @@ export class Engine {
   }
 
   /**
-   * Responds to an order. With several instances, the order is only confirmed once it has been replicated for a
-   * successor.
+   * Responds to an operator's command. With several instances, success is only reported once the command has been
+   * replicated to etcd.
    */
   async #answer(answer: OrderAnswer): Promise<void> {
     const resolve = this.#answers.shift()
@@ -231,8 +233,8 @@ export class Engine {
   }
 
   /**
-   * Returns a function that reports whether the current term is still running. Other leaders reuse IDs, so a result
-   * from an earlier term must be ignored.
+   * Returns a function that reports whether the current leadership term is still running. Other leaders reuse IDs, so a
+   * result from an earlier term must be ignored.
    */
   #sameTermCheck(): () => boolean {
     const { leadership } = this.#parts
@@ -241,8 +243,8 @@ export class Engine {
   }
 
   /**
-   * Sends a command. A command that can cut power is only sent if it was committed. An ON does not wait for the disk,
-   * because an outlet that is off must be switched on in any case.
+   * Sends a command to a power device. A command that can cut power is only sent if it was committed. A power-on is
+   * sent even if the commit failed, because the outlet must not stay off.
    */
   #command(command: Command, committed: boolean): void {
     const cuts = command.op === 'off' || command.op === 'arm'
@@ -256,7 +258,8 @@ export class Engine {
   }
 
   /**
-   * Reports whether a command is still wanted. A power operation can be aborted while its OFF is queued or in flight.
+   * Reports whether a command is still wanted. A power operation can be aborted while its power-off is queued or in
+   * flight.
    */
   #isStillWanted({ id, intent: operationId, leg, op }: Command): boolean {
     const operation = this.state.intents[operationId]
@@ -307,7 +310,7 @@ export class Engine {
     return actions?.run(action) ?? failedAction('not-configured', 'No Proxmox cluster is configured for this action.')
   }
 
-  /** Sends a magic packet. Like an ON, it does not depend on a successful commit. */
+  /** Sends a Wake-on-LAN packet. Like a power-on command, it is sent even if the state could not be committed. */
   async #wakeOnLan(host: string, to: WakeOnLan): Promise<void> {
     const { leadership } = this.#parts
     if (leadership !== undefined && !(await leadership.permit()).ok) return
@@ -352,14 +355,14 @@ export class Engine {
 }
 
 /**
- * Reports whether the input is an order with a lasting effect, unlike a switch order, which is executed or refused at
- * once.
+ * Reports whether the input is an operator's command with a lasting effect. A command to switch power is not one,
+ * because it is executed or refused at once.
  */
 function isStandingOrder(input: Input): boolean {
   return input.kind === 'update-order' || (input.kind === 'operator' && input.order.order !== 'switch')
 }
 
-/** Adds a warning to a successful response that the order is in effect but only held in memory. */
+/** Adds a warning to a successful response that the command is in effect but has not been stored. */
 function withNotStoredWarning(effect: Effect): Effect {
   if (effect.kind !== 'answer' || !effect.ok) return effect
   const sentence = `${effect.sentence} This is in effect but not stored, because the state cannot be written. Free space on its disk; if the watchdog restarts before that, repeat the command.`

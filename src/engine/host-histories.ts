@@ -12,8 +12,8 @@ export const MAX_HISTORY_ROUNDS = 720
 export const MAX_HISTORY_SAMPLES = 72_000
 
 /**
- * The values are stored by their index. Zero, the default of a new array, means that the host was not monitored in that
- * round.
+ * A reply status is stored as its index in this list. Zero, the default in a new array, means that the host was not
+ * monitored in that round.
  */
 const REPLIES: readonly (Replies | undefined)[] = [undefined, 'all', 'some', 'none', 'unknown']
 /** Each sample has three fields: replies, response time and watts. NaN means that a value was not measured. */
@@ -68,7 +68,7 @@ export class HostHistories implements Histories {
       }))
   }
 
-  /** After a reload, hosts keep their history by name. */
+  /** Moves each host's history to its new position after a configuration reload. */
   #rearrange(hosts: readonly HostPolicy[]): void {
     const before = hosts.map(({ name }) => this.#offsets.get(name))
     this.#hosts = hosts
@@ -89,7 +89,10 @@ export class HostHistories implements Histories {
   }
 }
 
-/** Probes that prove nothing are ignored. A BMC, for example, also replies when its host is dead. */
+/**
+ * Summarizes the replies of a host's probes. Probes that do not show whether the host is alive are ignored, such as
+ * that of a BMC.
+ */
 function repliesOf(state: State, host: HostPolicy): Replies {
   const latest = state.hostsNow[host.name]?.latest ?? {}
   const said = host.channels.filter(({ proves }) => proves !== 'none').map(({ name }) => latest[name]?.says)

@@ -60,8 +60,8 @@ export class StateKeeper {
   }
 
   /**
-   * Saves the rows of an order that could not be committed to the journal's reserve, along with those of earlier
-   * orders. Returns whether all of them will survive a restart.
+   * Saves the rows of an operator's command to reserved disk space after a failed commit, along with those of earlier
+   * commands. Returns whether all of them will survive a restart.
    */
   reserve({ changes }: Decision): boolean {
     for (const change of changes.filter(isOrderRow)) this.#orderRowKeys.add(rowKey(change))
@@ -107,8 +107,8 @@ function rowKey({ collection, key }: Change): string {
 const ORDER_COLLECTIONS: ReadonlySet<string> = new Set(['updateRuns', 'hosts', 'pins', 'meta'])
 
 /**
- * Reports whether a row belongs in the reserve. Requests to switch power are excluded, because they must not outlive a
- * power operation that was never stored.
+ * Reports whether a row may be saved to the reserved disk space. Requests to switch power are excluded, because they
+ * must not outlive a power operation that was never stored.
  */
 function isOrderRow(change: Change): boolean {
   if (change.collection !== 'claims') return ORDER_COLLECTIONS.has(change.collection)

@@ -4,7 +4,7 @@ import type { Clock } from '../ports/clock.ts'
 import type { ProbeStat } from '../ports/daemon.ts'
 import type { HostProber, Probe, ProbeAnswer, ProbeTarget } from '../ports/probe.ts'
 
-/** One probe of one host or reference. */
+/** One probe of a monitored host or of a reference target. */
 export type RoundTarget = {
   /** A host's name, or `reference:NAME`. */
   readonly of: string
@@ -78,7 +78,7 @@ export class ProbeRounds implements HostProber {
     signal: AbortSignal,
   ): Promise<Evidence[]> {
     const sentAt = this.#clock.now()
-    // Probes wait in real time, even if the clock is scaled.
+    // Convert to real time, because probes do not follow the simulator's accelerated clock.
     const answers = await this.#answersOf(kind, asked, deadlineMs / this.#clock.pace, signal)
     const receivedAt = this.#clock.now()
     return targets.map(({ of: host, stat }, at): Evidence => {
@@ -148,8 +148,8 @@ function inOrderOf(targets: readonly ProbeTarget[], answers: readonly ProbeAnswe
 }
 
 /**
- * Updates the counters in place. A new object per probe and round would survive the young generation and become garbage
- * in the old one.
+ * Updates the counters in place, because allocating a new object for every probe in every round would burden the
+ * garbage collector.
  */
 function count(stat: Stat, { says, durationMs, detail }: ProbeAnswer, at: Evidence['receivedAt']): void {
   stat.last ??= { at, says, durationMs, detail }

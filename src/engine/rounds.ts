@@ -58,8 +58,8 @@ export class Rounds {
     while (!this.#closing.signal.aborted) {
       const { intervalMs } = this.#engine.state.policy
       this.#lagMs = Math.max(0, this.#clock.now().monoMs - dueMs)
-      // After a stall of the whole process, the schedule restarts, because no stuck probe is to blame. The core
-      // discards its old evidence.
+      // If the whole process stalled, restart the schedule instead of counting skipped rounds. The core discards the
+      // outdated probe results.
       if (this.#lagMs > intervalMs) dueMs = this.#clock.now().monoMs
       if (this.#lagMs > intervalMs * LATE_FRACTION) {
         this.#late += 1

@@ -2,7 +2,7 @@ import type { Policy } from '../core/state/policy.ts'
 import { allOutlets, policyIndex } from '../core/state/policy-index.ts'
 import type { OutletReading, PowerDevice } from '../ports/power-device.ts'
 
-/** Returns the outlets of a device that feed hosts. */
+/** Returns the outlets of a device that supply power to monitored hosts. */
 export function feedingOutlets(policy: Policy, device: string): string[] {
   const hosts = policyIndex(policy).hostsOfDevice(device)
   return hosts.flatMap((host) => allOutlets(host).flatMap((ref) => (ref.device === device ? [ref.outlet] : [])))

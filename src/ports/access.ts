@@ -14,7 +14,7 @@ export interface Access {
   settings(): { readonly read: 'local' | 'everybody' | 'login'; readonly port: number; readonly url?: string }
   /** Returns the login service, which is loaded on the first call. */
   logins(): Promise<Logins>
-  /** Records an event for a request whose own events do not name the caller. */
+  /** Records an audit event that names the caller, for requests whose own events do not. */
   record(sentence: string): void
 }
 

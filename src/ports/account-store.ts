@@ -20,8 +20,8 @@ export type StoredSession = {
   readonly name: string
   readonly via: 'password' | 'openid'
   /**
-   * The basis of the login: the password's digest, or the issuer and groups. The role is derived from it on each
-   * request.
+   * The data on which the login was based: the password's digest, or the OpenID issuer and groups. The role is derived
+   * from it on each request.
    */
   readonly basis: string
   readonly expiresMs: number

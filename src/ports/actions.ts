@@ -19,7 +19,7 @@ export type VmActionRequest =
 
 export type SnapshotActionRequest =
   | { readonly do: 'take-snapshot'; readonly snapshot: string; readonly description: string }
-  /** A rollback starts the guest afterwards. */
+  /** Rolls back to a snapshot or removes it. A rollback starts the guest afterwards. */
   | { readonly do: 'roll-back' | 'remove-snapshot'; readonly snapshot: string }
 
 /** Every change that the daemon can make through Proxmox or SSH. A `HostAction` runs on the target's host. */
@@ -31,11 +31,11 @@ export type ActionRequest =
   | (SnapshotActionRequest & GuestLocation)
 
 export type Action = {
-  /** Selects the row of the hold table that applies to this action. */
+  /** The reason for the action, which determines the conditions that block it. */
   readonly purpose: ActionPurpose
   readonly cluster: string
   readonly work: ActionRequest
-  /** Extra input for the hold table, in addition to the cluster and the node that `work` names. */
+  /** Additional details about the target, which are used to decide whether the action is blocked. */
   readonly target?: HoldTarget
   /**
    * The timeout, after which the result counts as unclear. Without it, the runner does not wait for HA to apply the
@@ -44,9 +44,7 @@ export type Action = {
   readonly limitMs?: number
 }
 
-/**
- * The only way to change a cluster. An action that is blocked by a hold fails with the hold's code. No method throws.
- */
+/** The only way to change a cluster. A blocked action fails with a code that names the reason. No method throws. */
 export interface Actions {
   /** Runs an action of the power failure plan or of a rolling update, which the engine has committed. */
   run(action: PlanAction | UpdateAction): Promise<ActionResult>

@@ -56,7 +56,9 @@ export interface AlertRows {
   insertSilence(silence: WithoutId<Silence>): Silence
   updateSilence(silence: Silence): void
 
-  /** Holds an event for a receiver, unless an event with the same key is already held or queued for that receiver. */
+  /**
+   * Buffers an event for a receiver, unless an event with the same key is already buffered or queued for that receiver.
+   */
   hold(event: WithoutId<HeldEvent>): void
   /** Returns all events of every group that has a due event. The most urgent and oldest group comes first. */
   dueHeld(nowMs: number, limit: number): readonly HeldEvent[]

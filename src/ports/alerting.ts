@@ -134,7 +134,7 @@ export type WebhookAuth = {
   /** Verifies a webhook token. Undefined if webhooks are not configured. */
   readonly check?: (authorization: string | undefined, query: string | undefined) => boolean
   readonly relayCheck?: (authorization: string | undefined) => boolean
-  /** Verifies the token of a heartbeat that has its own. */
+  /** Verifies the token of a heartbeat sender that has a token of its own. */
   readonly checkHeartbeat?: (name: string, authorization: string | undefined, query: string | undefined) => boolean
   readonly maxBodyBytes: number
 }

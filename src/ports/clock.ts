@@ -3,7 +3,7 @@ import type { At } from '../core/time.ts'
 /** The only source of time, so that tests and the lab can replace it. */
 export interface Clock {
   now(): At
-  /** The number of this clock's milliseconds per real millisecond. It is 1 except in a lab with scaled time. */
+  /** The speed of this clock relative to real time. It is 1 except in the simulator. */
   readonly pace: number
   /** Resolves after `ms` milliseconds, or at once when `signal` aborts. Never rejects. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>

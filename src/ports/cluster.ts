@@ -70,7 +70,7 @@ export interface ClusterWatch {
   readonly pollMs?: number
   /** Returns an immutable snapshot of the most recent responses. */
   views(): ClusterViews
-  /** Calls `listener` after each change of the views. Returns a function that unsubscribes. */
+  /** Calls `listener` whenever the cached cluster state changes. Returns a function that unsubscribes. */
   subscribe(listener: () => void): () => void
   stats(): readonly CallStat[]
   endpoints(): readonly EndpointState[]

@@ -17,11 +17,11 @@ import type { UpsControl } from './ups.ts'
 /** The operations that the HTTP API, the command line and the web page use on the running watchdog. */
 export interface Daemon {
   readonly about: DaemonInfo
-  /** The alert path. Undefined if none is running. */
+  /** The alerting service. Undefined if it is not running. */
   readonly alerting?: Alerting
   /** The recent probe results of each host. Undefined if no history is kept. */
   readonly histories?: Histories
-  /** Undefined on a standalone instance. */
+  /** The leader election. Undefined on a standalone instance. */
   readonly pair?: PairControl
   /** Returns an immutable snapshot of the whole state as of the last commit. */
   state(): State
@@ -32,7 +32,7 @@ export interface Daemon {
   /** Passes an operator's order to the core and resolves with the response after the commit. Never rejects. */
   order(order: Order): Promise<OrderAnswer>
   health(): DaemonHealth
-  /** Returns the verified health that heartbeats report. Undefined if nothing needs it. */
+  /** Returns the health status that outgoing heartbeats report. Undefined if nothing needs it. */
   proof?(): ReportedHealth
   /** Returns one entry for each probe of each host and reference, and one for the loopback self-test. */
   probeStats(): readonly ProbeStat[]
@@ -46,7 +46,7 @@ export interface Daemon {
    */
   reboots?(node: string, boot?: number): Promise<RebootsAnswer>
   /**
-   * Checks what could reset a node, what the next failure would cost, and what alerting depends on. It fetches fresh
+   * Audits what could reset a node, what the next failure would affect, and what alerting depends on. It fetches fresh
    * data and never rejects.
    */
   audit?(): Promise<readonly AuditFinding[]>
@@ -67,7 +67,8 @@ export interface Daemon {
   /** Exports the current state in the format that `plan FILE` reads. It contains no secrets. */
   exportState(): unknown
   /**
-   * Calls `listener` with each event after its commit, even if the commit failed. Returns a function that unsubscribes.
+   * Calls `listener` with each event after the attempt to store it, even if that failed. Returns a function that
+   * unsubscribes.
    */
   subscribe(listener: (event: Event) => void): () => void
 }
@@ -86,9 +87,9 @@ export type Explanation = {
   readonly verdict: Verdict
   /** The host's status in one sentence. */
   readonly sentence?: string
-  /** Every guard that applies to this host, whether it is active or not, with the evidence for it. */
+  /** Every safety guard that applies to this host, with whether it is currently blocking and why. */
   readonly guards: readonly { readonly code: string; readonly holds: boolean; readonly sentence: string }[]
-  /** The next step, with its time if that is known. */
+  /** What the watchdog will do next, and when if that is known. */
   readonly next: { readonly sentence: string; readonly at?: At }
 }
 
@@ -148,7 +149,7 @@ export type ProbeStat = {
 }
 
 /**
- * How many probes of a host got a reply in one round. `unknown` means that none did, but at least one could not run.
+ * How many of a host's probes got a reply in one round. `unknown` means that none did and at least one could not run.
  */
 export type Replies = 'all' | 'some' | 'none' | 'unknown'
 

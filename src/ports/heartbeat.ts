@@ -23,12 +23,12 @@ export interface HeartbeatSender {
   start?(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome>
 }
 
-/** Declares a kind of heartbeat. */
+/** A driver for one type of heartbeat service. */
 export interface HeartbeatDriver<Settings = unknown> {
   readonly type: string
   /** The driver's settings, excluding `name`, `type` and `every`, which are common to all heartbeats. */
   readonly schema: SettingsSchema<Settings>
-  /** The number of calls per configured period. It defaults to 1. */
+  /** The number of heartbeats to send per configured period. It defaults to 1. */
   readonly callsAPeriod?: number
   /** The service's rate limit. It defaults to the strictest limit of all supported services. */
   readonly maxPerMinute?: number

@@ -36,8 +36,8 @@ export type RebootRecord = NodeKey & {
 }
 
 /**
- * Keeps a bounded off-node copy of each node's journal tail, kernel messages and reboot causes. Added data is readable
- * at once and is written to disk by the next `flush`. No method throws or blocks.
+ * Keeps a bounded local copy of each node's recent journal lines, kernel messages and reboot causes. Added data is
+ * readable at once and is written to disk by the next `flush`. No method throws or blocks.
  */
 export interface JournalTails {
   /** Appends lines to the journal tail of one boot. `boot` is the boot ID, or a generated name if the ID is unknown. */

@@ -9,7 +9,7 @@ export type SendRequest = {
   readonly message: Message
   /** Requests minimal plain text, because the service rejected the formatted message. */
   readonly plain: boolean
-  /** The progress that an earlier attempt returned for this message. */
+  /** The token that an earlier attempt returned, which lets this one resume a partly sent message. */
   readonly progress?: string
   /** The reference of the earlier message to edit. It is only set if the notifier supports `edits`. */
   readonly edit?: string
@@ -71,7 +71,7 @@ export interface StatefulServer {
   readonly forgetsMs: number
   /** The number of calls that the server has not accepted so far. */
   readonly missed: number
-  /** The reason why the last call failed. */
+  /** The reason why the last request to the server failed. */
   readonly trouble: { readonly code: NotifyFailure; readonly sentence: string } | undefined
   /** Sends alerts to the server. A request without alerts only checks whether the server is reachable again. */
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome>
@@ -104,7 +104,7 @@ export interface Notifier {
 /** The settings parsed from a short URL such as `ntfy://host/topic`, or an error that does not include the URL. */
 export type ShortUrlResult<Settings> = Result<{ settings: Settings }>
 
-/** Declares a kind of channel. */
+/** A driver for one type of notification channel. */
 export interface ChannelDriver<Settings = unknown> {
   readonly type: string
   /** The driver's settings, excluding `name`, `type`, `local` and `rate`, which are common to all channels. */

@@ -68,8 +68,8 @@ export interface Leadership extends LeaderGate {
   /** Confirms that a command may be sent. It is called when the command reaches the front of its device's queue. */
   permitCommand(command: Command): Promise<Permit>
   /**
-   * Switches on the outlets that no other instance is known to switch on, unless `signal` aborts. It then gives up the
-   * leadership without waiting for the lease to expire.
+   * Switches on any outlets that no other instance is known to take care of, unless `signal` aborts. It then gives up
+   * the leadership without waiting for the lease to expire.
    */
   stop(signal: AbortSignal): Promise<void>
 }

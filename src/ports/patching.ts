@@ -9,7 +9,7 @@ export type GuestRequest = { readonly cluster?: string; readonly vmid: number } 
   | { readonly action: 'release' }
 )
 
-/** All fields except `sentence` are only set for `protect`. */
+/** The result of an action on a guest. All fields except `sentence` are only set for the `protect` action. */
 export type PatchGuestResult = Result<{
   sentence: string
   snapshot?: string

@@ -49,7 +49,10 @@ export type OutletReading = {
   readonly faults?: readonly ReportedFault[]
 }
 
-/** Builds `faults` from the cause of each kind. Kinds whose cause is false or undefined are left out. */
+/**
+ * Builds the list of faults from a map of fault kinds to causes. Entries whose cause is false or undefined are left
+ * out.
+ */
 export function reportedFaults(
   causes: Partial<Record<ReportedFault['kind'], string | false>>,
 ): readonly ReportedFault[] | undefined {
@@ -88,7 +91,7 @@ export interface PowerDevice {
    * Switches an outlet off. No request is sent later than `withinMs` (default `OFF_SEND_DEADLINE_MS`) after the call.
    * After that the call fails, and `mayHaveLanded` says whether anything was sent. If `signal` aborts, the driver
    * cancels whatever it still can. `onAfterSeconds` repeats the value passed to `arm`, for devices whose timer can only
-   * be set together with the OFF.
+   * be set together with the power-off.
    */
   turnOff(
     outlet: string,
@@ -123,20 +126,23 @@ export type Addressing = {
  */
 export type UnencryptedSecret = { readonly to: string; readonly how: string; readonly remedy: string }
 
-/** Declares a kind of power device. */
+/** A driver for one type of power device. */
 export interface PowerDriver<Settings = unknown> {
   readonly driver: string
   /** The driver's settings, excluding `name`, `driver` and `outlets`, which are common to all devices. */
   readonly schema: SettingsSchema<Settings>
   /** Returns whether a host must name an outlet of the device. `written` has not been validated yet. */
   addressing(written: Readonly<Record<string, unknown>>): Addressing
-  /** Returns the address or program that the driver talks to. Changing it retargets every host on the device. */
+  /**
+   * Returns the address or program that the driver talks to. Changing it affects every host that is connected to the
+   * device.
+   */
   endpoint(settings: Settings): string
   /** Returns undefined if these settings send no secret unencrypted. A driver that never does so omits this method. */
   secretInClear?(settings: Settings): UnencryptedSecret | undefined
   /**
-   * Returns the maximum duration of one OFF or ON in milliseconds, including retries. After this time, a command with
-   * an unknown outcome can no longer take effect.
+   * Returns the maximum duration of one power-off or power-on in milliseconds, including retries. After this time, a
+   * command with an unknown outcome can no longer take effect.
    */
   slowestCommandMs(settings: Settings): number
   /** Loads the implementation and creates the device, without sending anything or reading any secret. */
@@ -157,7 +163,10 @@ export type SetupTarget = {
   readonly overrides: Readonly<Record<string, unknown>>
 }
 
-/** One key of a device's section. Without a value it is left out, or shown as a comment if it has an `example` (YAML). */
+/**
+ * One key in a device's configuration section. A key without a value is omitted, or written as a comment if it has a
+ * YAML `example`.
+ */
 export type SectionKey = {
   readonly key: string
   readonly value: unknown
@@ -165,7 +174,7 @@ export type SectionKey = {
   readonly comment?: string
 }
 
-/** One switch of a hub. `section` holds the configuration keys that select it. */
+/** One switch that is reached through a smart home hub. `section` holds the configuration keys that select it. */
 export type HubSwitch = OutletReading & { readonly section?: readonly SectionKey[] }
 
 export type InspectedDevice = Omit<DeviceIdentity, 'outlets'> & { readonly outlets: readonly HubSwitch[] }
@@ -200,7 +209,7 @@ export interface DeviceSetup<Settings = unknown> {
     /** The environment variable that holds the secret. */
     readonly variable: string
     readonly secret: 'password' | 'token'
-    /** Whether the secret is always needed, only along with a user name, or once the device asks for it. */
+    /** When the secret is needed: always, only together with a user name, or only if the device asks for it. */
     readonly needed: 'always' | 'with-username' | 'on-demand'
     readonly usernameVariable?: string
     /** The hint that is shown when the device asks for a login and none was given. */

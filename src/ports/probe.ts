@@ -14,8 +14,8 @@ export type ProbeAnswer = {
   readonly id: string
   readonly says: ProbeOutcome
   /**
-   * The layer that the reply proves to be alive. It can be less than the probe aims for: an accepted TCP connection
-   * without the banner only proves the kernel.
+   * The layer of the host that the reply shows to be alive. For example, a TCP connection that is accepted but sends no
+   * banner only shows that the kernel is running.
    */
   readonly proves: Proof
   readonly durationMs: number
@@ -44,13 +44,13 @@ export interface HostProber {
   ask(round: number, deadlineMs: number, signal: AbortSignal, hosts?: readonly string[]): Promise<readonly Evidence[]>
 }
 
-/** Declares a kind of probe. `Deps` holds the dependencies that a test may replace. */
+/** A driver for one type of probe. `Deps` holds the dependencies that a test may replace. */
 export interface ProbeDriver<Settings = unknown, Deps = unknown> {
   readonly kind: string
   readonly schema: SettingsSchema<Settings>
   /**
-   * Returns the most that a reply can prove with these settings. For example, TCP without a banner only proves the
-   * kernel.
+   * Returns the highest layer of a host that a reply can show to be alive. For example, TCP without a banner only shows
+   * that the kernel is running.
    */
   provesWith(settings: Settings): Proof
   /** Returns the longest time that one probe waits, in milliseconds. The check interval must be longer. */

@@ -23,7 +23,7 @@ export interface UpsWatch {
   command(ups: string, command: string): Promise<UpsAnswer>
   /** Sets a writable variable, such as `battery.charge.low`. */
   set(ups: string, variable: string, value: string): Promise<UpsAnswer>
-  /** Sends FSD as the primary, which shuts down every client of the UPS, including this one. */
+  /** Sends NUT's forced shutdown command (FSD), which shuts down every client of the UPS, including this one. */
   forceShutdown(ups: string): Promise<UpsAnswer>
   close(): Promise<void>
 }
@@ -41,6 +41,8 @@ export type RehearsalResult = {
 export interface UpsControl extends Pick<UpsWatch, 'variables' | 'commands' | 'command' | 'set' | 'forceShutdown'> {
   /** Polls each UPS immediately, because something may have changed. */
   look(): void
-  /** Checks on the real systems whether each part of the plan could be done, and changes nothing. */
+  /**
+   * Checks against the real systems whether each step of the power failure plan would work, without changing anything.
+   */
   rehearse(): Promise<readonly RehearsalResult[]>
 }

@@ -29,7 +29,7 @@ export interface WritableVms extends VmApi {
   hang(vm: Vm, fallbackS: number): Promise<VmOutcome>
 }
 
-/** Each change returns when its task has ended. */
+/** Creates, removes and rolls back snapshots. Each method returns once its Proxmox task has ended. */
 export interface WritableRestorePoints extends RestorePoints {
   take(snapshot: string, description: string): Promise<ApiOutcome<TaskOutcome>>
   remove(snapshot: string): Promise<ApiOutcome<TaskOutcome>>
@@ -45,7 +45,7 @@ export interface WritableUpdater extends HostUpdater {
   act(node: string, action: HostAction, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
 }
 
-/** Replaces SSH for every cluster that has `ssh` configured. Only the lab provides an implementation. */
+/** Replaces SSH for every cluster that has `ssh` configured. Only the simulator provides an implementation. */
 export interface NodeAccess {
   updater(cluster: string): WritableUpdater
   shell(cluster: string): WritableShell

@@ -35,7 +35,7 @@ const MIGRATIONS: readonly Migration[] = [
 
 /**
  * A file stays at schema 1 until a token with an expiry is added. Logins therefore need no write after an upgrade,
- * which would fail on a full disk. An older version only refuses a file whose expiry it would ignore.
+ * which would fail on a full disk. Older versions can also read the file until then.
  */
 const INITIAL_MIGRATIONS = MIGRATIONS.slice(0, 1)
 

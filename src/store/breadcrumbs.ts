@@ -32,7 +32,7 @@ const breadcrumbSchema = z.looseObject({
   holdMs: z.number(),
 })
 
-/** This is larger than any valid breadcrumb. */
+/** The size limit for a breadcrumb file, which is larger than any valid one. */
 const MAX_BREADCRUMB_BYTES = 64 * 1024
 /** In a directory with more files than this, breadcrumbs are removed by file name only, without reading each file. */
 const MAX_SEARCHED = 1_000
@@ -46,13 +46,16 @@ export interface BreadcrumbFolder extends Breadcrumbs {
   read(name: string): Breadcrumb | undefined
   /** Returns the highest power operation number in these file names. */
   lastId(names: readonly string[]): number
-  /** Reports whether any outlet still has to be switched on. If there are very many files, it assumes so. */
+  /**
+   * Reports whether any outlet still has to be switched on. Returns true without reading the files if there are very
+   * many.
+   */
   owes(): boolean
 }
 
 /**
  * Opens the `breadcrumbs/` directory, which holds one JSON file per operation and outlet, independent of the database.
- * Files are written atomically. A temporary file that a power cut left behind is ignored, because its OFF was never
+ * Files are written atomically. A temporary file left by a crash is ignored, because its power-off command was never
  * sent.
  */
 export function breadcrumbsIn(stateDirectory: string): BreadcrumbFolder {
@@ -100,7 +103,7 @@ function digest(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 32)
 }
 
-/** Writes a breadcrumb. If that fails, an existing one stays intact, because it may record an OFF that was sent. */
+/** Writes a breadcrumb. If that fails, an existing one stays intact, because its outlet may already be off. */
 function put(stateDirectory: string, folder: string, breadcrumb: Breadcrumb): CommitOutcome {
   const what = `The breadcrumb of ${breadcrumb.device} outlet ${breadcrumb.outlet} cannot be written`
   if (!breadcrumbSchema.safeParse(breadcrumb).success) return failure('invalid', `${what}: it could not be read back.`)
@@ -131,7 +134,7 @@ function tryRemove(file: string): void {
   try {
     rmSync(file, { force: true })
   } catch {
-    // A leftover draft is ignored, and the next breadcrumb with this name replaces it.
+    // A leftover temporary file is harmless, and the next breadcrumb with this name replaces it.
   }
 }
 

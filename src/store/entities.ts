@@ -14,7 +14,7 @@ export function readSnapshot(database: DatabaseSync): SnapshotRead {
   const rows = mapDurable((): [string, unknown][] => [])
   for (const row of database.prepare('select collection, key, value from entity order by collection, key').iterate()) {
     const collection = String(row.collection)
-    // A collection from a later version is left alone.
+    // Skip collections that only a newer version knows.
     if (!isDurable(collection)) continue
     const key = String(row.key)
     const read = readRow(collection, row.value)

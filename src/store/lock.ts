@@ -13,7 +13,9 @@ export type StateLock = {
 /** `pid` identifies the process that holds the lock, if that is known. */
 export type LockOutcome = Result<{ lock: StateLock }, StoreFailure & { readonly pid?: number }>
 
-/** The wait for the lock. If two instances start at the same moment, both back off once and then one succeeds. */
+/**
+ * How long to wait for the lock. If two instances start at the same moment, both back off once and then one succeeds.
+ */
 const CONTENTION_MS = 500
 
 /**
@@ -39,7 +41,7 @@ export function acquireLock(directory: string): LockOutcome {
   let database: DatabaseSync | undefined
   try {
     database = new DatabaseSync(lockFile, { timeout: CONTENTION_MS })
-    // Otherwise the transaction would create a journal file on disk.
+    // The journal is kept in memory, because the transaction would otherwise create a file on disk.
     database.exec('pragma journal_mode = memory; begin exclusive')
   } catch (error) {
     if (database?.isOpen) database.close()
@@ -78,7 +80,7 @@ function forgetPid(pidFile: string): void {
   try {
     rmSync(pidFile, { force: true })
   } catch {
-    // The lock does not depend on the pid file.
+    // The error is ignored, because the lock does not depend on the pid file.
   }
 }
 
@@ -91,7 +93,7 @@ function notePid(pidFile: string): void {
   try {
     writeFileSync(pidFile, `${process.pid}\n`, { mode: 0o640 })
   } catch {
-    // The lock does not depend on the pid file.
+    // The error is ignored, because the lock does not depend on the pid file.
   }
 }
 

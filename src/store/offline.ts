@@ -20,8 +20,8 @@ export type OfflineState = {
 }
 
 /**
- * The oldest released schema, so that the state can be read between an upgrade and the first start. Until that start
- * has migrated it, `load` lacks the collections `disarms` and `guestRecords`.
+ * The oldest schema version that can be read without a migration, which is the oldest released one. With that schema,
+ * `load` lacks the collections `disarms` and `guestRecords`.
  */
 const OLDEST_READABLE_SCHEMA = 3
 

@@ -32,7 +32,7 @@ export const TABLES = [
   'kept',
 ]
 
-/** This gives a reader, such as an offline export, time to finish. */
+/** How long to wait for a locked database, so that a reader such as an offline export can finish. */
 const BUSY_TIMEOUT_MS = 2_000
 
 /**
@@ -141,6 +141,6 @@ function tryRemoveDraft(draft: string): void {
   try {
     removeDraft(draft)
   } catch {
-    // The next start removes the draft.
+    // The next start removes the temporary file.
   }
 }

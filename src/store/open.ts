@@ -70,10 +70,10 @@ export function openStore(options: StoreOptions): OpenStoreResult {
   return recover(options, file, migrations, opening.sentence, opening.damaged)
 }
 
-/** `lost` is the reason why the state cannot be recovered. */
+/** The result of inspecting the state file. `lost` is the reason why its data cannot be recovered. */
 type FileCondition = StoreResult<{ missing: boolean; lost?: string }>
 
-/** SQLite treats a shorter file as an empty database and would discard its journal. */
+/** The minimum size of a valid database. SQLite treats a shorter file as empty and would discard its journal. */
 const MIN_DATABASE_BYTES = 512
 
 /** Inspects the state file before SQLite opens it. */

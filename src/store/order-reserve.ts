@@ -75,7 +75,8 @@ export class JournalWithReserve implements Journal {
   }
 
   reserve(changes: readonly Change[]): CommitOutcome {
-    // If the journal never opened, these rows were decided on an empty state and would overwrite the real ones.
+    // Refuse if the database never opened, because these rows were then computed from an empty state and would
+    // overwrite the real ones.
     const opened = this.#journal.commit([], [])
     if (!opened.ok) return opened
     const byRow = new Map([...this.#rows, ...changes].map((row) => [`${row.collection}/${row.key}`, row]))

@@ -6,8 +6,8 @@ import { failureOf, type StoreResult } from './failure.ts'
 export type WriteResult<T> = StoreResult<{ value: T }>
 
 /**
- * The only writer of the state. It runs one transaction at a time, and only if it would reach the file that the next
- * start opens. All calls are synchronous on one thread, so a direct caller goes ahead of any queued work.
+ * The only writer of the state database. It runs one transaction at a time, and refuses to write if the file was
+ * deleted or replaced. All calls are synchronous on one thread, so a direct caller goes ahead of any queued work.
  */
 export class Writer {
   readonly database: DatabaseSync
@@ -55,7 +55,8 @@ export class Writer {
   }
 
   /**
-   * Checks that a commit would reach the file that the next start opens, because a deleted file still accepts writes.
+   * Checks that the database is open and that its file has not been deleted or replaced, because a deleted file still
+   * accepts writes.
    */
   usable(what: string): StoreResult {
     if (this.#closed) return failure('closed', `${what}: it was closed.`)

@@ -26,16 +26,16 @@ import type {
 export type ActionRunnerParts = {
   readonly clock: Clock
   readonly state: () => State
-  /** Undefined on a standalone instance. */
+  /** Confirms that this instance is the leader. Undefined on a standalone instance. */
   readonly gate?: LeaderGate
-  /** Returns the configured name of a node. */
+  /** Returns the host name under which a Proxmox node is configured. */
   readonly hostOf: (cluster: string, node: string) => string | undefined
   readonly watches: () => readonly WritableCluster[]
   readonly shells?: () => readonly WritableShell[]
   readonly updaters?: () => readonly WritableUpdater[]
-  /** Sends a magic packet from this machine. */
+  /** Sends a Wake-on-LAN packet from this machine. */
   readonly wake?: (mac: string) => Promise<{ readonly ok: boolean; readonly sentence?: string }>
-  /** Aborts every wait for a result. */
+  /** Signals shutdown, which cancels any wait for the result of an action. */
   readonly closing?: AbortSignal
 }
 
@@ -83,7 +83,7 @@ export class ActionRunner implements Actions {
   }
 
   /**
-   * Returns the hold that blocks an action. The hold table is checked last, because the state may change while etcd
+   * Returns the reason why an action is blocked, if any. The state is checked last, because it may change while etcd
    * confirms the leadership.
    */
   async #holdOf({ purpose, cluster, work, target }: Action): Promise<Hold | undefined> {
@@ -215,9 +215,9 @@ async function verifyStarted(watch: ClusterWatch, guest: string, outcome: Cluste
 }
 
 /**
- * Reports whether HA has applied the action. HA is only disarmed once every LRM has released its watchdog too. A
- * service is only ignored once the manager has dropped it, one round after the request. Until then, HA restarts a
- * stopped guest.
+ * Reports whether Proxmox HA has applied the action. HA is only disarmed once every node's local resource manager has
+ * released its watchdog too. A service is only ignored once the HA manager has dropped it, one cycle after the request.
+ * Until then, HA restarts a stopped guest.
  */
 function hasHaApplied(watch: ClusterWatch, action: ActionOf<'quiet-ha' | 'arm-ha'>, now: At): boolean {
   const views = Object.values(watch.views().views)

@@ -233,8 +233,8 @@ export class AlertPath implements Alerting {
   }
 
   silences(): readonly Silence[] {
-    // This bypasses the ledger, which would mistake each poll from the web page for proof that a full disk is writable
-    // again.
+    // This reads the store directly. Otherwise each successful poll from the web page would be mistaken for proof that
+    // a full disk is writable again.
     const done = this.#parts.store.transact((rows) => rows.silences(this.#ledger.nowMs()))
     return done.ok ? done.value : []
   }

@@ -24,7 +24,7 @@ export type DispatcherParts = {
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
-/** The maximum number of inbox turns at startup. Each takes a few milliseconds. */
+/** The maximum number of inbox batches to process at startup. Each takes a few milliseconds. */
 const MAX_FIRST_TURNS = 50
 /** The shortest sleep. It prevents spinning when work is due but blocked, for example on the other relay's response. */
 const MIN_SLEEP_MS = 250
@@ -33,12 +33,12 @@ const MIN_SLEEP_MS = 250
 const MAX_SLEEP_MS = 3_600_000
 
 type TurnResult = 'more' | 'done' | 'unwritable'
-/** One part of a turn. It returns true if it has more work. */
+/** One step of the dispatch loop. It returns true if it has more work. */
 type DispatchStep = (work: AlertTransaction) => boolean
 
 /**
- * Moves alerts from the inbox to the channel queues. It works in turns of a few milliseconds and yields to the event
- * loop between them. An internal error in one part does not stop the others.
+ * Moves alerts from the inbox to the channel queues. It works in batches of a few milliseconds and yields to the event
+ * loop between them. An internal error in one step does not stop the others.
  */
 export class Dispatcher {
   readonly #parts: DispatcherParts
@@ -94,7 +94,10 @@ export class Dispatcher {
     }
   }
 
-  /** Runs all parts in one transaction. If one throws, each is rerun separately so that the others make progress. */
+  /**
+   * Runs all dispatch steps in one transaction. If one throws, each is rerun separately so that the others make
+   * progress.
+   */
   async #turn(): Promise<TurnResult> {
     const { ledger } = this.#parts
     try {
@@ -139,7 +142,7 @@ export class Dispatcher {
     return Math.max(MIN_SLEEP_MS, Math.min(MAX_SLEEP_MS, inMs))
   }
 
-  /** Reports an internal error only once per part, because it would recur on every turn. */
+  /** Reports an internal error only once per dispatch step, because it would recur on every iteration. */
   #internalError(what: string, error: unknown): void {
     const words = error instanceof Error ? (error.stack ?? error.message) : String(error)
     if (this.#internalErrors.has(what)) return

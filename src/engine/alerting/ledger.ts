@@ -23,7 +23,7 @@ export type AlertTransaction = {
   readonly after: (effect: () => void) => void
 }
 
-/** The effects that can follow a commit. */
+/** The side effects that an alert transaction can trigger after it has committed. */
 export type Effects = {
   /**
    * Signals that a channel has something to send. If `urgent` is true, the channel tries at once, even during a retry
@@ -31,7 +31,7 @@ export type Effects = {
    */
   readonly wakeChannel: (channel: string, urgent: boolean) => void
   readonly observe: (observation: AlertObservation) => void
-  /** Requests a muting sweep over the muted incidents or all firing incidents. */
+  /** Requests a re-evaluation of silences and inhibitions, for the muted incidents or for all firing ones. */
   readonly lookAgain: (at: 'muted' | 'firing') => void
   readonly canaryReturned: (update: AlertUpdate) => void
 }
@@ -50,11 +50,11 @@ export type TransactionRunnerParts = {
 export const STORE_RETRY_MS = 5_000
 
 /**
- * During an alert storm, processing pauses for this multiple of its last turn's duration, so that ingestion has
- * priority.
+ * During an alert storm, processing pauses for this multiple of the last transaction's duration, so that incoming
+ * alerts have priority.
  */
 const STORM_PAUSE_FACTOR = 9
-/** The longest such pause, because accepted alerts must still be sent promptly. */
+/** The longest pause during an alert storm, because accepted alerts must still be sent promptly. */
 const MAX_STORM_PAUSE_MS = 250
 
 type Task<T> = (work: AlertTransaction) => T
@@ -187,7 +187,10 @@ export class TransactionRunner {
   }
 }
 
-/** This is larger than an ordinary NTP correction, but too small to delay an alert noticeably. */
+/**
+ * The smallest clock change that counts as a jump. It is larger than an ordinary NTP correction, and smaller changes do
+ * not delay an alert noticeably.
+ */
 const JUMP_MS = 60_000
 
 /** Detects wall clock jumps by comparing the wall clock with the monotonic clock. */
@@ -217,7 +220,7 @@ class ClockJumpDetector {
   }
 }
 
-/** An alert storm is at least `STORM` payloads within one window of this length. */
+/** The window for detecting an alert storm, which is a burst of incoming requests within this time. */
 const WINDOW_MS = 100
 const STORM = 20
 

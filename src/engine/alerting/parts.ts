@@ -79,7 +79,7 @@ export type AlertingSetup = {
   readonly isThere: (channel: string) => boolean
   readonly loops: (channel: string) => boolean
   readonly edits: (channel: string) => Notifier['edits']
-  /** Reports whether a channel is stateful, which means that it expires alerts unless they are resent. */
+  /** Reports whether a channel expires alerts unless they are resent, as Alertmanager does. */
   readonly keepsStates: (channel: string) => boolean
   /** Returns the minute of the day in the time zone of the quiet hours. */
   readonly quietMinute: (nowMs: number) => number

@@ -7,7 +7,7 @@ import type { ClusterMonitorParts, MonitoredCluster } from './parts.ts'
 import { PeersFeed } from './peers-feed.ts'
 import { WatchedCluster } from './watched-cluster.ts'
 
-/** The minimum interval between evaluations, however fast the views change. */
+/** The minimum interval between evaluations of a cluster, however often its state changes. */
 const MIN_MS = 1_000
 /** The maximum interval between evaluations, because data becomes stale even if nothing changes. */
 const IDLE_MS = 5_000
@@ -26,7 +26,7 @@ export class ClusterMonitor {
   #clusters: readonly WatchedCluster[] = []
   #reviewedAt: At | undefined
   #running = false
-  /** True while an evaluation is scheduled for a change. */
+  /** True while an evaluation is scheduled because the cluster's state has changed. */
   #waiting = false
 
   constructor(parts: ClusterMonitorParts, clusters: readonly MonitoredCluster[]) {
@@ -44,8 +44,8 @@ export class ClusterMonitor {
   }
 
   /**
-   * Replaces the set of clusters. A watch that stays must be the same object. The creator of a removed watch must close
-   * it.
+   * Replaces the set of monitored clusters. An unchanged cluster must keep the same `ClusterWatch` object. The caller
+   * must close those of removed clusters.
    */
   async reconfigure(clusters: readonly MonitoredCluster[]): Promise<void> {
     this.#configured = clusters
@@ -92,7 +92,7 @@ export class ClusterMonitor {
     const reviews = this.#clusters.map((cluster) => ({ name: cluster.name, ...cluster.review(open) }))
     const peers: Record<string, PeersView> = {}
     for (const { name, peers: view } of reviews) if (view !== undefined) peers[name] = view
-    // The input for the guards is fed before the alerts.
+    // Update the cluster state first, so that the safety guards are current when the alerts are processed.
     this.#peers.put(Object.fromEntries(this.#clusters.map(({ name, endpoints }) => [name, endpoints])), peers)
     this.#alerts.reportFindings(
       reviews.flatMap(({ findings }) => findings),

@@ -42,7 +42,7 @@ export class MissedGuests {
     if (this.#running !== undefined || this.#closing.signal.aborted) return undefined
     const before = this.#state
     const { state, start, waitUntil } = missedStart(before, model, boots, this.#isHeld)
-    // The attempt is recorded before it starts, so it counts whatever its outcome.
+    // The start attempt is recorded in advance, so that it counts even if it fails.
     this.#state = state
     if (start !== undefined) this.#running = this.#checkAndStart(start, model, before)
     return waitUntil

@@ -25,7 +25,7 @@ export class ObservedAlerts {
     return open
   }
 
-  /** Reports the findings, which must cover all clusters. */
+  /** Reports the alert conditions that have changed. `findings` must cover all clusters. */
   reportFindings(findings: readonly AlertObservation[], open: readonly OpenAlert[]): void {
     const firing = new Set(open.filter((alert) => alert.firing).map(keyOf))
     const known = new Set(open.map(keyOf))

@@ -7,7 +7,7 @@ import type { Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 
-/** A monitored cluster. The creator of the watch starts and closes it. */
+/** A monitored cluster. The caller is responsible for starting and closing its `ClusterWatch`. */
 export type MonitoredCluster = {
   readonly watch: ClusterWatch
   /** The configured poll interval, which determines when data counts as stale. */
@@ -20,7 +20,9 @@ export type ClusterMonitorParts = {
   readonly clock: Clock
   /** Passes an input to the core, as `Engine.feed` does. */
   readonly feed: (input: Input) => void
-  /** Returns the feeds that the core last received. The monitor only changes the peer data in them. */
+  /**
+   * Returns the external data that the core last received. The monitor only changes the cluster membership data in it.
+   */
   readonly feeds: () => Feeds
   /** Returns the core's alert rows, which show the conditions that were reported as active, even before a restart. */
   readonly alerts: () => Readonly<Record<string, AlertRecord>>

@@ -2,10 +2,10 @@ import type { PeersView } from '../../core/state/types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { ClusterMonitorParts } from './parts.ts'
 
-/** The guards check the age of the view, so it is refreshed at least this often. */
+/** How often unchanged cluster data is sent to the core again, because the safety guards reject stale data. */
 const RENEW_MS = 10_000
 
-/** Feeds the peer view of each cluster to the core when it changes, and periodically to keep it fresh. */
+/** Sends each cluster's view of its nodes to the core when it changes, and periodically to keep it fresh. */
 export class PeersFeed {
   readonly #parts: Pick<ClusterMonitorParts, 'feeds' | 'feed'>
   #fed: string | undefined

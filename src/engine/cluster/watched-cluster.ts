@@ -57,7 +57,7 @@ export class WatchedCluster {
     return watch === this.#cluster.watch
   }
 
-  /** Applies new settings for the same watch and keeps its state. */
+  /** Applies new settings to this cluster without losing its state. */
   configure(cluster: MonitoredCluster): void {
     this.#cluster = cluster
   }

@@ -33,7 +33,7 @@ export class GuestMonitor {
     this.#recovery = new GuestRecovery(parts, this.tracks)
   }
 
-  /** Polls until the signal of its parts aborts. */
+  /** Polls the VMs until the monitor is stopped. */
   async run(): Promise<void> {
     const { clock, intervalMs, signal, log } = this.parts
     await clock.sleep(intervalMs, signal)
@@ -157,7 +157,8 @@ export class GuestMonitor {
     const { signs, record } = this.tracks.of(guest.id)
     const boot = await vms.boot(guest, signs.boot)
     if (!boot.ok) return
-    // A rollback since the last sample may have restored an old boot, including its bootstatus.
+    // Sample the VM again, because a snapshot rollback may have restored an old boot along with its watchdog reset
+    // flag.
     if (boot.value.timer?.causedBoot === true && boot.value.id !== record.run.bootId) {
       const sample = await vms.sample(guest)
       if (!sample.ok) return

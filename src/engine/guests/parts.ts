@@ -24,10 +24,13 @@ export type GuestParts = {
   readonly feed: (input: Input) => void
   readonly alerts: () => State['alerts']
   readonly log: (level: 'warn' | 'error', sentence: string) => void
-  /** Undefined while `guests.recover` is off. A reload may change it at any time. */
+  /**
+   * Returns the policy for resetting hung VMs, or undefined while `guests.recover` is off. A reload may change it at
+   * any time.
+   */
   readonly recovery: () => GuestRecoveryPolicy | undefined
   readonly siteHold: (guest: GuestModel) => Hold | undefined
-  /** Changes a VM through the runner. */
+  /** Performs an action on a VM, such as a reset. */
   readonly act: (purpose: 'guest-recovery' | 'order', guest: GuestModel, work: VmActionRequest) => Promise<ActionResult>
   /**
    * Probes a guest. `known` lists addresses that replied earlier, because the agent of a hung guest no longer reports
@@ -35,6 +38,6 @@ export type GuestParts = {
    */
   readonly probe: (guest: GuestModel, known: readonly string[]) => Promise<ProbeReplies>
   readonly ownAddresses: () => readonly string[]
-  /** Stops all work, including the calls of `vms`. */
+  /** Aborts all work on shutdown, including pending VM API calls. */
   readonly signal: AbortSignal
 }

@@ -18,7 +18,7 @@ const TASKS_SINCE_S = 3_600
 export class GuestRecovery {
   readonly #parts: GuestParts
   readonly #tracks: GuestTracks
-  /** The last reason that was reported for each hung VM. */
+  /** The last reported reason why each hung VM was not reset. */
   readonly #reported = new Map<string, { readonly code: string; readonly at: At }>()
 
   constructor(parts: GuestParts, tracks: GuestTracks) {
@@ -95,7 +95,7 @@ export class GuestRecovery {
 
   /**
    * Sends the reset exactly once. A reset that fails or times out may still have taken effect, so it counts against the
-   * budget.
+   * daily limit.
    */
   async #reset(guest: GuestModel, charged: GuestTrack): Promise<void> {
     const before = this.#tracks.of(guest.id)

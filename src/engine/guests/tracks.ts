@@ -15,7 +15,7 @@ import type { GuestParts } from './parts.ts'
 
 export type NamedGuest = Pick<GuestModel, 'id' | 'name' | 'node' | 'watchdog'>
 
-/** The number of polls that may be missed before the evidence is discarded. */
+/** The number of polls that may be missed before a VM's earlier samples are discarded. */
 const MAX_MISSED_POLLS = 4
 const MIN_GAP_MS = 120_000
 
@@ -40,7 +40,7 @@ export class GuestTracks {
     return this.#tracks.get(id) ?? NEW_TRACK
   }
 
-  /** Applies new evidence, and reports a watchdog expiry if the evidence shows one. */
+  /** Updates the tracked state of a VM, and reports an event if its watchdog has expired. */
   update(guest: NamedGuest, take: (track: GuestTrack, now: At) => TrackUpdate): void {
     const before = this.of(guest.id)
     const { witness, ...track } = take(before, this.#parts.clock.now())
@@ -82,7 +82,7 @@ export class GuestTracks {
     return isWritten
   }
 
-  /** Drops all evidence and reads the records again. */
+  /** Discards the in-memory state of all VMs and reloads their stored records. */
   reload(): void {
     this.#tracks.clear()
     this.#unsaved.clear()

@@ -33,7 +33,7 @@ import { DisarmRun, type DisarmRunParts } from './run.ts'
 
 export type DisarmServiceParts = Pick<DisarmRunParts, 'clock' | 'actions' | 'store' | 'report' | 'late'> & {
   readonly state: () => State
-  /** Returns the current watches, which a reload may change. */
+  /** Returns the clients of the monitored clusters, which a configuration reload may change. */
   readonly watches: () => readonly ClusterWatch[]
   readonly shells: () => readonly NodeShell[]
 }
@@ -145,7 +145,7 @@ export class DisarmService implements NodeWatchdogs {
     if ('code' in known) return known
     const now = this.#clock.now()
     const { settledAt: _, askedAt: __, ...rest } = known
-    // This is an operator's order, so it also arms HA that was disarmed by hand.
+    // An explicit request from an operator also arms HA if it was disarmed outside this program.
     const isDisarmed = judgeCluster(found.watch.views(), now).ha?.value.armed === 'disarmed'
     const haAsked = rest.haAsked || isDisarmed
     const row = { ...rest, haAsked, goal: 'armed' as const, by, since: now, note: 'It is being armed again.' }
@@ -159,8 +159,7 @@ export class DisarmService implements NodeWatchdogs {
   }
 
   /**
-   * Builds a record from the observed state of a node that the watchdog did not disarm itself, or reports that there is
-   * nothing to arm.
+   * Builds a disarm record for a node that was disarmed outside this program, or reports that there is nothing to arm.
    */
   async #disarmedByOthers(node: string, by: string, watch: ClusterWatch): Promise<DisarmRow | NodeWatchdogAnswer> {
     const { cluster } = watch
@@ -203,7 +202,7 @@ export class DisarmService implements NodeWatchdogs {
       by,
       madeAt: now,
       acceptsQuorumLoss,
-      // Changes from an earlier request must still be undone.
+      // Keep track of what an earlier request changed, because that must still be undone.
       haAsked: known?.haAsked ?? false,
       muxTouched: known?.muxTouched ?? false,
       since: now,

@@ -54,7 +54,7 @@ async function linesOf(node: string, uptimeS: number | undefined, { watch, nowS,
   const tail = await ask({ lastEntries: TAIL_LINES })
   if (!tail.ok) return tail
   const first = begin?.value.lines ?? []
-  // If the tail reaches back to the boot, the two ranges overlap, so the duplicate lines are dropped.
+  // If the node booted recently, the two journal queries overlap, so the duplicate lines are dropped.
   const last = first.at(-1)
   const from = last === undefined ? -1 : tail.value.lines.lastIndexOf(last)
   return { ok: true, lines: [...first, ...tail.value.lines.slice(from + 1)] }

@@ -13,12 +13,12 @@ import type { DisarmStore, NodeWatchdogProgress } from '../../ports/node-watchdo
 
 export type DisarmRunParts = {
   readonly clock: Clock
-  /** Returns the current watch. It is called each time, because a reload may replace it. */
+  /** Returns the cluster's client. It is called each time, because a configuration reload may replace the client. */
   readonly watch: () => ClusterWatch | undefined
   readonly shell: () => NodeShell | undefined
   readonly actions: Pick<Actions, 'perform'>
   readonly store: DisarmStore
-  /** Returns the other owners that are keeping HA disarmed. */
+  /** Returns the other operations that need HA to stay disarmed. */
   readonly owners: () => DisarmObservation['owners']
   readonly report: (row: DisarmRow, sentence: string, kind: 'begun' | 'disarmed' | 'armed' | 'trouble') => void
   /** Reports that the watchdog was not armed again in time. `sentence` is undefined once it has been armed. */
@@ -65,7 +65,7 @@ export class DisarmRun {
   replace(row: DisarmRow): void {
     const ended = this.#row === undefined
     this.#row = row
-    // The steps of the earlier request may say that work can begin.
+    // Clear the progress messages of the earlier request, which may wrongly say that it is safe to work on the node.
     this.#steps = []
     this.#sleepAbort.abort()
     if (ended) this.start()
@@ -96,8 +96,7 @@ export class DisarmRun {
         // Arming proceeds even if this write fails, because a restarted process would also find the deadline expired.
         this.#saveRow(row)
         this.#addProgress(row.note)
-        // An operator may be waiting for the confirmation that the watchdog is disarmed, and must learn that it will
-        // not come.
+        // Report the cancellation, because an operator may still be waiting for the watchdog to be disarmed.
         if (before.settledAt === undefined) this.#parts.report(row, row.note, 'trouble')
       }
       const observation = await this.#observe(row)
@@ -152,9 +151,9 @@ export class DisarmRun {
     }
   }
 
-  /** Asks HA to disarm. The record is stored first, so the deadline is known whatever happens next. */
+  /** Asks Proxmox HA to disarm. The record is stored first, so that the deadline for arming again survives a crash. */
   async #disarmHa(row: DisarmRow, observation: DisarmObservation): Promise<void> {
-    // HA ignores a second request, so a row that joins another owner takes over its mode.
+    // If another operation has already disarmed HA, its mode is used, because HA ignores a second request.
     const joined = observation.armed === 'disarmed' ? observation.owners.find(({ undoes }) => undoes) : undefined
     const asked = {
       ...row,

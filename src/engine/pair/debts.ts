@@ -21,17 +21,23 @@ export type ElectionView = {
 }
 
 /**
- * Tracks the outlets that this instance switched off as leader and must still switch on. It sends each ON once, unless
- * a leader takes care of it.
+ * Tracks the outlets that this instance switched off as leader and must still switch on. It switches each one on,
+ * unless the current leader takes care of it.
  */
 export class PendingOns {
-  /** The operations with an OFF that etcd has not confirmed as finished within the term. */
+  /**
+   * The operations whose power-off may still take effect, because etcd did not confirm its end during the leadership
+   * term.
+   */
   readonly mayBeLate = new Set<string>()
   readonly #parts: PairParts
   readonly #standing: ElectionView
   #debts = new Set<PendingOn>()
   #isStopping = false
-  /** Maps each operation of this term that has a breadcrumb to whether its OFF may have been sent. */
+  /**
+   * Records whether the power-off command may have been sent, for each operation of this leadership term that has a
+   * breadcrumb.
+   */
   readonly #hasCut = new Map<string, boolean>()
 
   constructor(parts: PairParts, standing: ElectionView) {
@@ -39,29 +45,29 @@ export class PendingOns {
     this.#standing = standing
   }
 
-  /** Records that the leader has decided to send an OFF. */
+  /** Records that the leader has decided to switch an outlet off. */
   issued(operation: string): void {
     const { intents } = this.#parts.state()
     for (const id of this.#hasCut.keys()) if (intents[id] === undefined) this.#hasCut.delete(id)
     if (!this.#hasCut.has(operation)) this.#hasCut.set(operation, false)
   }
 
-  /** Records that etcd has permitted the OFF. */
+  /** Records that etcd has confirmed the leadership, so the power-off command may be sent. */
   permitted(operation: string): void {
     this.#hasCut.set(operation, true)
     this.mayBeLate.add(operation)
   }
 
-  /** Takes over the breadcrumbs from the engine, so that this class sends their ONs. */
+  /** Loads the breadcrumb files, so that this class switches their outlets on while this instance is not the leader. */
   load(): void {
-    // A successor may never learn of an OFF that etcd did not permit, and an ON for it could cut the successor's own
-    // power cycle short.
+    // Discard power-offs that were never sent. The next leader may not know of them, and switching the outlet on could
+    // cut its own power cycle short.
     for (const [operation, hasCut] of this.#hasCut) if (!hasCut) this.#parts.breadcrumbs.remove(operation)
     this.#hasCut.clear()
     this.#debts = new Set(this.#read().map((breadcrumb) => ({ breadcrumb, failures: 0, notBeforeMs: 0 })))
   }
 
-  /** Hands the breadcrumbs back to the engine of a new leader. */
+  /** Returns the pending breadcrumbs to the engine when this instance becomes the leader. */
   release(): FoundBreadcrumb[] {
     const open = [...this.#debts].map(({ breadcrumb }) => breadcrumb)
     this.#debts = new Set()
@@ -70,8 +76,8 @@ export class PendingOns {
   }
 
   /**
-   * Writes breadcrumbs for inherited operations, so that a new leader restores power even if it is cut off or loses its
-   * state in turn.
+   * Writes breadcrumbs for the operations of the previous leader, so that this instance restores power even if it loses
+   * etcd or its own state.
    */
   assume(): void {
     const { state, breadcrumbs, clock } = this.#parts
@@ -84,7 +90,7 @@ export class PendingOns {
     }
   }
 
-  /** Starts sending the ONs that are due. */
+  /** Starts switching on the outlets that are due. */
   step(): void {
     for (const debt of this.#debts) {
       if (debt.paying !== undefined || this.#parts.clock.now().monoMs < debt.notBeforeMs) continue
@@ -97,7 +103,10 @@ export class PendingOns {
     }
   }
 
-  /** Makes every ON that no leader is known to handle due at once, for shutdown. Returns true if any are left. */
+  /**
+   * Makes all pending power-ons due at once during shutdown, except those that a leader is known to handle. Returns
+   * true if any are left.
+   */
   expedite(): boolean {
     this.#isStopping = true
     return [...this.#debts].some((debt) => this.#judge(debt) === 'pay')
@@ -120,7 +129,7 @@ export class PendingOns {
       return this.#fail(debt, `${device} is not the device that was pinned.`)
     }
     if (found.reading?.state === 'on') return this.#settleUnlessOffInFlight(debt)
-    // Another leader writes an OFF to etcd before sending it, so a fresh read will show it.
+    // Read etcd again, because another leader records a power-off there before sending it.
     await this.#standing.refresh()
     if (this.#judge(debt) !== 'pay') return
     const turned = await this.#send(debt, 'on')

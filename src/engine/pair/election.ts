@@ -41,7 +41,7 @@ export class Election {
   readonly debts: PendingOns
   readonly #parts: PairParts
   #lease: string | undefined
-  /** The lease of a finished term. Its key blocks the other instances until the lease is revoked. */
+  /** The etcd lease of a leadership term that has ended. No other instance can become leader until it is revoked. */
   #spentLease: string | undefined
   #trouble: string | undefined
   #storeLost: string | undefined
@@ -93,7 +93,7 @@ export class Election {
     if (this.#lease !== undefined) await this.#parts.store.revoke(this.#lease)
   }
 
-  /** Runs one exchange with etcd. */
+  /** Runs one election cycle: renews the lease, reads etcd, and then leads or follows. */
   async tick(): Promise<void> {
     const awaiting = this.#awaitingTick.splice(0)
     const done = await this.#exchange()
@@ -105,11 +105,14 @@ export class Election {
     for (const resolve of awaiting) resolve()
   }
 
-  /** Detaches the instance if it has seen no leader, including itself, for a whole lease. */
+  /**
+   * Switches to running without a leader if this instance has seen none, including itself, for a whole lease period.
+   */
   watchLease(): void {
     const { leaseMs, name } = this.#parts.settings
     if (this.role === 'detached' || this.#nowMs() - this.#leaderSeenMs < leaseMs) return
-    // If the last exchange succeeded, the process was suspended. It asks etcd again before it sends any notification.
+    // If the last etcd request succeeded, the process must have been suspended. It queries etcd again before it raises
+    // an alert.
     const wasSuspended = this.trouble === undefined && (this.term !== undefined || this.#isInformed)
     this.#stepDown(`etcd has not confirmed its leadership for ${durationText(leaseMs)}.`)
     if (wasSuspended) {
@@ -169,7 +172,7 @@ export class Election {
 
   async #follow(lease: string): Promise<SharedResult> {
     const { replica, leader, head } = this
-    // This also covers a successful campaign whose response was lost.
+    // This instance may already hold the leader key, for example if it won an election but the response was lost.
     if (leader?.lease === lease) return this.#takeOver(lease)
     if (leader === undefined || !replica.trusts(head)) {
       this.#isInformed = false
@@ -188,7 +191,10 @@ export class Election {
     return DONE
   }
 
-  /** Reports whether to campaign now. A better suited instance gets a head start, but only for a limited time. */
+  /**
+   * Reports whether this instance should try to become leader now. A healthier instance gets a head start, but only for
+   * a limited time.
+   */
   #mayCampaign(): boolean {
     const { observer, leaseMs } = this.#parts.settings
     if (observer || roundOf(this.#parts.state()).stopping) return false
@@ -249,14 +255,17 @@ export class Election {
     }
     this.replica.advanceTo(term.count)
     this.#catchUp(term)
-    // A new instance needs a new head record to learn the shared time.
+    // Write to etcd when an instance joins, because it needs a fresh timestamp to synchronize its clock.
     if (hasJoined) void term.permit()
     else term.replicatePending()
     await this.#yieldIfUnfit(term)
     return DONE
   }
 
-  /** Handles a takeover of an etcd that was restored from a backup, which only another instance can detect. */
+  /**
+   * Handles the case that etcd was restored from a backup before this instance became leader, which only another
+   * instance can detect.
+   */
   #catchUp(term: Term): void {
     const witness = this.roster.others().find(({ ahead = 0 }) => ahead > term.count)
     if (witness === undefined) return
@@ -315,7 +324,7 @@ export class Election {
     if (more.rows !== undefined) this.#parts.onChange('rows')
   }
 
-  /** Feeds the core only if something has changed, because each decision iterates over all hosts. */
+  /** Sends the election state to the core only if it has changed, because each decision iterates over all hosts. */
   #feedChanges(): void {
     const fed = roundOf(this.#parts.state()).pair
     if (fed?.refusal !== this.refusal() || !isSame(fed?.vantages ?? {}, this.roster.vantages())) this.#feed()

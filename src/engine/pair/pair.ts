@@ -33,7 +33,7 @@ export class Pair implements Leadership, PairControl {
   /** Starts the instance as a follower. `storeLost` is the reason why its local rows are incomplete, if they are. */
   start(storeLost: string | undefined): void {
     this.#election.begin(storeLost)
-    // The loops run separately, so that an unresponsive etcd delays neither the end of a term nor an ON.
+    // The loops run separately, so that an unresponsive etcd delays neither stepping down nor switching an outlet on.
     this.#running = Promise.all([this.#repeat(() => this.#election.tick()), this.#repeat(() => this.#watch())])
   }
 
@@ -101,7 +101,10 @@ export class Pair implements Leadership, PairControl {
     }
   }
 
-  /** Permits an ON even without etcd. It is only refused if etcd reports promptly that the term is over. */
+  /**
+   * Allows a power-on even if etcd is unreachable. It is only refused if etcd reports promptly that this instance is no
+   * longer the leader.
+   */
   async #permitOn(): Promise<Permit> {
     const { clock, settings } = this.#parts
     const { term } = this

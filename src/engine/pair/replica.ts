@@ -23,7 +23,7 @@ export class Replica {
   #count: number
   #anchor: TimeAnchor | undefined
   #savedCount: number
-  /** The rows that were last adopted. Undefined if the local rows may differ from them. */
+  /** The rows that were last copied from etcd. Undefined if the local rows may differ from them. */
   #adopted: { readonly entries: Entries; readonly rowsAt: number } | undefined
   #lastRead: { readonly count: number; readonly askedAt: At } | undefined
 
@@ -44,12 +44,14 @@ export class Replica {
     return (head?.count ?? 0) < this.#count ? this.#count : undefined
   }
 
-  /** Reports whether the rows that belong to this head are complete and not older than the local ones. */
+  /** Reports whether the data in etcd is complete and at least as new as the local copy. */
   trusts(head: HeadRecord | undefined): head is HeadRecord {
     return head?.whole === true && head.count >= this.#count
   }
 
-  /** Synchronizes the shared time with a head record that this follower requested at `askedAt`. */
+  /**
+   * Estimates the offset to the leader's clock from a timestamp in etcd, which this follower requested at `askedAt`.
+   */
   syncClock(head: HeadRecord | undefined, askedAt: At): void {
     const now = this.#parts.clock.now()
     const last = this.#lastRead
@@ -57,7 +59,7 @@ export class Replica {
     if (!this.trusts(head)) return
     const sinceMs = last === undefined || last.count === head.count ? undefined : now.monoMs - last.askedAt.monoMs
     const { leaseMs } = this.#parts.settings
-    // The head's transaction may have been in flight for a while before it became readable.
+    // Allow extra time, because the leader's write may have been in flight for a while before it became readable.
     const maxAgeMs = sinceMs === undefined || sinceMs > leaseMs ? undefined : sinceMs + leaseMs / 3
     const anchor = updateAnchor(this.#anchor, head, now, maxAgeMs)
     if (anchor !== this.#anchor) this.#adopted = undefined
@@ -68,12 +70,14 @@ export class Replica {
     return this.#adopted?.rowsAt === head.rowsAt
   }
 
-  /** Marks the local rows as modified, so that the next adoption replaces all of them. */
+  /** Marks the local rows as modified, so that the next copy from etcd replaces all of them. */
   discard(): void {
     this.#adopted = undefined
   }
 
-  /** Replaces the side rows, and returns the changes that replace the core's rows. */
+  /**
+   * Replaces the local silences with those from etcd, and returns the changes that do the same for the core's state.
+   */
   adopt(
     entries: Entries,
     head: HeadRecord,

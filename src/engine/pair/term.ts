@@ -20,14 +20,14 @@ export type TermStart = {
 
 /**
  * One uninterrupted term as leader. It replicates rows to etcd, one transaction at a time. Each transaction requires
- * that the leader key still belongs to this term and that the head is unchanged, so an abandoned transaction cannot be
- * applied after a later one.
+ * that the leader key still belongs to this term and that no other write came first, so an abandoned transaction cannot
+ * be applied after a later one.
  */
 export class Term {
   readonly anchor: TimeAnchor
   /** The value of the leader key. */
   readonly key: string | undefined
-  /** The count of the last transaction that etcd confirmed. */
+  /** The sequence number of the last transaction that etcd confirmed. */
   count: number
   /** The reason why the last transaction failed. */
   trouble: string | undefined
@@ -36,7 +36,7 @@ export class Term {
   readonly #parts: PairParts
   readonly #start: Omit<TermStart, 'entries'>
   readonly #waiting = new Map<string, string | undefined>()
-  /** The side rows as they were last queued. */
+  /** The silences as they were last queued for replication. */
   #side: Map<string, string>
   #permitWaiters: ((permit: Permit) => void)[] = []
   #head: string | undefined
@@ -76,8 +76,8 @@ export class Term {
   }
 
   /**
-   * Replicates the queued rows. It also writes at least once per lease, because followers read the time from the head,
-   * and because that reveals a full etcd.
+   * Replicates the queued rows. It also writes at least once per lease period, which gives followers a fresh timestamp
+   * and reveals a full etcd.
    */
   replicatePending(): void {
     this.#queueSideRows()
@@ -85,7 +85,10 @@ export class Term {
     if (!this.#isCopying && (isDue || this.uncopied > 0 || this.trouble !== undefined)) void this.permit()
   }
 
-  /** Resolves after a transaction that started after this call and replicated everything that was queued before it. */
+  /**
+   * Confirms the leadership. Resolves once a new etcd transaction has replicated everything that was queued before this
+   * call.
+   */
   permit(): Promise<Permit> {
     if (this.#ended !== undefined) return Promise.resolve(this.#ended)
     this.#queueSideRows()

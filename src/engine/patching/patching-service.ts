@@ -39,8 +39,8 @@ type FoundGuest = {
 const refuse = (sentence: string): Failure => ({ ok: false, sentence })
 
 /**
- * Gives Ansible access to Proxmox through the watchdog's token, endpoints and pinned certificates, subject to its
- * guards.
+ * Gives Ansible access to Proxmox through the watchdog's API token, endpoints and pinned certificates, subject to the
+ * watchdog's safety checks.
  */
 export class PatchingService implements Patching {
   readonly log: RunLog

@@ -20,13 +20,13 @@ export type DetectedBoot = NodeKey & {
 /** The evidence for one reboot, ready to be classified. */
 export type RebootCase = {
   readonly evidence: RebootEvidence
-  /** The start time of the following boot. */
+  /** The time at which the node booted again. */
   readonly atMs: number
   readonly lastLifeMs?: number
   readonly bootId?: string
 }
 
-/** The longest time that a quiet journal may log nothing before its boot ends. */
+/** The longest expected gap between the last journal line of an idle node and its reboot. */
 const QUIET_MS = 2 * 3_600_000
 const SLACK_MS = 30_000
 const UNKNOWN_GAP_MS = 900_000
@@ -141,9 +141,15 @@ function releases(before: string | undefined, after: string | undefined): Corrob
   return was === undefined || is === undefined ? undefined : { before: was, after: is }
 }
 
-/** The HA manager acts a minute or two after a node disappears. */
+/**
+ * How long after a reboot the other nodes' journals are searched. The HA manager only acts a minute or two after a node
+ * disappears.
+ */
 const PEER_AFTER_MS = 600_000
-/** The last line of a quiet journal may be this much older than assumed. */
+/**
+ * The tolerance for timestamps in another node's journal, whose last line may be older than assumed if that node is
+ * idle.
+ */
 const PEER_SLACK_MS = 600_000
 const MAX_PEER_LINES = 20
 

@@ -4,7 +4,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { NodeKey } from '../../ports/journal-tails.ts'
 import type { RebootReporting } from './parts.ts'
 
-/** The longest time from a warning to the reset. A lost lock leads to a reset within about 80 s. */
+/** The longest time from a fencing warning to the reset. A node that loses its HA lock is reset within about 80 s. */
 const WARNING_TIMEOUT_MS = 150_000
 
 /**
@@ -33,8 +33,8 @@ export class FenceDetector {
   }
 
   /**
-   * Processes the signs from new journal lines. `lrmHolds` says whether the node's LRM holds a watchdog, if that is
-   * known.
+   * Processes the signs of fencing or shutdown found in new journal lines. `lrmHolds` says whether the node's local
+   * resource manager has its watchdog open, if that is known.
    */
   take({ fence, fenceOver, muxRestarted, stop }: LiveSigns, lrmHolds?: boolean): void {
     if (muxRestarted === true) this.#isCertain = false

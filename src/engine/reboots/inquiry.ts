@@ -6,7 +6,10 @@ import { casesOf, type DetectedBoot } from './evidence.ts'
 import type { RebootWatchParts } from './parts.ts'
 import { type Boots, readBoots } from './read-boots.ts'
 
-/** The retry delay. A node that has just booted serves its API before all of it works. */
+/**
+ * The delay before retrying to read the journal. A node that has just booted may accept API requests before it can
+ * serve them all.
+ */
 const RETRY_MS = 15_000
 const UNKNOWN_GAP_S = 900
 

@@ -33,10 +33,10 @@ const MAX_BYTES = 512 * 1024
 const FORBIDDEN_RETRY_MS = 600_000
 /** Lines older than this are not treated as current. */
 const LIVE_MS = 60_000
-/** After this many rejections, the cursor is assumed to be invalid. */
+/** After this many failed requests, the journal cursor is assumed to be invalid. */
 const MAX_FAILURES = 3
 
-/** Polls one node's journal for new lines and keeps a copy of its tail off the node. */
+/** Polls one node's journal for new lines and keeps a local copy of the most recent ones. */
 export class JournalFollower {
   readonly #node: NodeKey
   readonly #parts: FollowerParts
@@ -109,7 +109,7 @@ export class JournalFollower {
     if (boot !== undefined && newest.length > 0) tails.add(this.#node, boot, newest)
     const now = clock.now()
     const isLive = this.#readAt !== undefined && now.monoMs - this.#readAt.monoMs <= LIVE_MS
-    // The first lines of a new boot describe that boot, so they are evaluated like any others.
+    // Check the new lines for fencing and shutdowns. After a reboot, only the lines of the new boot are checked.
     if (isLive) live(newest)
     this.#readAt = now
     const cursor = part.endCursor ?? part.startCursor

@@ -33,7 +33,7 @@ export class NodeRebootTracker {
   /** Called with the IDs of the members that this node's corosync saw leave and join. */
   readonly #moved: MembershipListener
   #leaving: readonly number[] = []
-  /** The last observation from a boot whose cause has been recorded. */
+  /** The node's last known status. It is not updated after a reboot until the cause has been recorded. */
   #seen: NodeObservation | undefined
   #seenAt: At | undefined
   #skewS = 0
@@ -86,7 +86,7 @@ export class NodeRebootTracker {
     await Promise.all([this.#follower.close(), this.#inquiring, this.#asked])
   }
 
-  /** Checks for a reboot. Call it after each change of the views. */
+  /** Checks whether the node has rebooted. Call it whenever the cluster's state changes. */
   look(views: ClusterViews): void {
     const own = views.views[this.key.node]?.own
     const seen = observationOf(this.key, views.views[this.key.node])
@@ -175,8 +175,8 @@ export class NodeRebootTracker {
   }
 
   /**
-   * Analyzes the new boot. If the node reboots again in the meantime, the analysis is repeated, because the journal
-   * contains both reboots.
+   * Determines the cause of the latest reboot. If the node reboots again in the meantime, the analysis is repeated,
+   * because the journal contains both reboots.
    */
   async #inquireUntilDone(): Promise<void> {
     while (this.#unexplainedBoot !== undefined && !this.#closing.signal.aborted) {
@@ -196,7 +196,7 @@ export class NodeRebootTracker {
     const { seen } = this.#unexplainedBoot as UnexplainedBoot
     this.#unexplainedBoot = undefined
     for (const reboot of reboots) this.#parts.tails.judge(reboot)
-    // The observation is stored in the same transaction as the verdicts, so that each reboot is reported once.
+    // The node's status is stored in the same transaction as the reboot causes, so that each reboot is reported once.
     this.#keep(seen)
     this.#parts.tails.flush()
     const { host } = this
@@ -227,7 +227,10 @@ export class NodeRebootTracker {
   }
 }
 
-/** Extracts the boot data from a node's own view. Returns undefined if the node has not reported its status yet. */
+/**
+ * Extracts the boot data from the status that a node reports about itself. Returns undefined if it has not reported one
+ * yet.
+ */
 function observationOf(key: NodeKey, view: NodeView | undefined): NodeObservation | undefined {
   const own = view?.own
   if (view === undefined || own === undefined) return undefined
@@ -246,8 +249,8 @@ function observationOf(key: NodeKey, view: NodeView | undefined): NodeObservatio
 }
 
 /**
- * Reports whether an LRM holds its watchdog. An idle LRM has closed it and does not fence itself. An LRM in maintenance
- * keeps it until its services have moved, which only some versions report.
+ * Reports whether a node's local resource manager (LRM) has its watchdog open. An idle LRM has closed it and does not
+ * fence itself. An LRM in maintenance keeps it open until its services have moved, which only some versions report.
  */
 function isActive({ state, watchdog }: Lrm): boolean {
   if (watchdog === 'unknown' && state.startsWith('maintenance')) return true
@@ -257,7 +260,7 @@ function isActive({ state, watchdog }: Lrm): boolean {
 /** The tolerance for comparing boot times. Uptime is reported in whole seconds, and requests take time. */
 const SAME_BOOT_MS = 60_000
 
-/** Reports whether this reboot started the observed boot. */
+/** Reports whether the node's observed boot is the one that followed this reboot. */
 function ledTo(reboot: RebootRecord, seen: NodeObservation): boolean {
   if (reboot.bootId !== undefined && seen.bootId !== undefined) return reboot.bootId === seen.bootId
   return Math.abs(reboot.atMs - seen.bootedMs) <= SAME_BOOT_MS

@@ -52,7 +52,10 @@ export type RebootReporting = {
   readonly remembered?: (reboot: NodeKey & Pick<RebootReport, 'verdict' | 'atMs'>) => void
   /** Called when a node's watchdog is about to reset it, when that danger has passed, and after each start. */
   readonly fence: (node: NodeKey, host: string | undefined, holds: boolean, sentence: string) => void
-  /** Called when a node is shutting down cleanly, according to its journal or to a guess. */
+  /**
+   * Called when a node is shutting down cleanly. `isGuess` is set if that was inferred rather than read in the node's
+   * journal.
+   */
   readonly cleanStop: (
     node: NodeKey,
     host: string | undefined,

@@ -18,7 +18,10 @@ export type BootsQuery = {
 
 const MINUTE_S = 60
 const DAY_S = 86_400
-/** The first seconds of the current boot are read too, because they show the state in which it found its disks. */
+/**
+ * The number of seconds to read from the start of the current boot, because those lines show whether the disks needed
+ * recovery.
+ */
 const AFTER_S = 45
 const MAX_LINES = 6_000
 const MAX_BYTES = 2 * 1024 * 1024

@@ -9,8 +9,8 @@ const ANSWER_MS = 12_000
 const MAX_REBOOTS = 50
 
 /**
- * Detects and explains every reboot of every node, and keeps the evidence that a node would lose. It only reads the
- * cluster watches, and the journals if that is allowed.
+ * Detects node reboots, determines their causes, and keeps the logs that a node would lose in a crash. It only reads
+ * cluster status, and the journals if that is allowed.
  */
 export class RebootWatch {
   readonly #parts: RebootWatchParts
@@ -91,7 +91,7 @@ export class RebootWatch {
     }
   }
 
-  /** Maps corosync node IDs to nodes by using the views, and notifies those nodes' trackers. */
+  /** Maps corosync node IDs to node names, and notifies the trackers of the nodes that left or joined. */
   #moved({ watch }: RebootWatchCluster, left: readonly number[], joined: readonly number[]): void {
     const { cluster, views } = watch.views()
     const members = Object.values(views).flatMap(({ status }) => status?.value.members ?? [])

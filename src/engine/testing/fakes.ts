@@ -77,13 +77,13 @@ export class FakeBreadcrumbs implements Breadcrumbs {
   }
 }
 
-/** A device of one outlet that obeys every command, unless a test says otherwise. */
+/** A fake power device with one outlet. It obeys every command unless a test overrides that. */
 export class FakeDevice implements PowerDevice {
   readonly name = 'strip'
   readonly driver = 'fake'
   readonly #diary: CallLog
   state: 'on' | 'off' = 'on'
-  /** The send deadline that was passed with the last OFF. */
+  /** The send deadline that was passed with the last power-off command. */
   offWithinMs: number | undefined
   /** A hook that runs before each call. It may wait, throw, or return a result in place of the device. */
   before: (call: string, signal: AbortSignal) => Promise<DeviceOutcome<never> | undefined> = async () => undefined

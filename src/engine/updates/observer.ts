@@ -28,7 +28,7 @@ export type UpdateObserverParts = {
 
 type HostQuery = WantedObservation[number]
 type MobilityResult = HostObservation['mobility'][string]
-/** The running guests of each cluster by host. Each list is read at most once per observation. */
+/** The running guests of each cluster, grouped by host. Each list is fetched at most once per poll. */
 type GuestLists = Map<string, Promise<ReadonlyMap<string | undefined, readonly GuestModel[]>>>
 
 const HOSTS_AT_ONCE = 8

@@ -15,8 +15,8 @@ export type UpdateLoopParts = UpdateObserverParts & {
   readonly state: () => State
   readonly gate?: LeaderGate
   /**
-   * Runs `forecastUpdate` on another thread, so that it delays no round. If this is undefined, it runs on the caller's
-   * thread.
+   * Computes an update plan on another thread, so that it does not delay the probes. If this is undefined, the caller's
+   * thread is used.
    */
   readonly forecast?: (question: UpdateForecastInput, signal: AbortSignal) => Promise<PlanAnswer>
   readonly feed: (input: Input) => void
@@ -24,7 +24,7 @@ export type UpdateLoopParts = UpdateObserverParts & {
 }
 
 const POLL_INTERVAL_MS = 5_000
-/** The poll interval during the pause after the canary host, and while there is no run. */
+/** The poll interval while no update is running, and during the pause after the first (canary) host. */
 const IDLE_MS = 30_000
 const SCHEDULE_AFTER_MS = 2 * 60_000
 
@@ -93,12 +93,13 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
   async #loop(): Promise<void> {
     const { state, clock, feed } = this.#parts
     const { signal } = this.#closing
-    // This resumes the lease of the previous process before the first observation, which may be slow.
+    // Wake the engine first, so that it renews the lease of an interrupted update before the first poll, which may be
+    // slow.
     feed({ kind: 'wake' })
     while (!signal.aborted) {
       this.#sleepAbort = new AbortController()
       await Promise.allSettled([this.#planning])
-      // Only the leader observes the hosts, because that runs apt on them.
+      // Only the leader polls the hosts, because doing so runs apt on them.
       const leads = this.#parts.gate?.refusal() === undefined
       if (leads) await this.#startIfDue()
       const run = liveRun(state())

@@ -63,7 +63,7 @@ export class SqliteAlertStore implements AlertStore {
   }
 
   transact<T>(work: (rows: AlertRows) => T): TransactionResult<T> {
-    // Discard the rows that a failed transaction left in the list.
+    // Clear the list of quarantined rows, which may still hold entries from a failed transaction.
     this.#sql.takeQuarantined()
     const written = this.#writer.write(WRITE_FAILED, () => work(this.#rows))
     if (written.ok) for (const row of this.#sql.takeQuarantined()) this.#onUnreadable(row)
@@ -131,7 +131,9 @@ function alertRows(sql: AlertSql): AlertRows {
   }
 }
 
-/** The maximum number of deliveries to scan. With a longer queue, the oldest is long overdue anyway. */
+/**
+ * The maximum number of deliveries to scan. If the queue is longer than this, its oldest entry is long overdue anyway.
+ */
 const MAX_SCANNED = 2_000
 
 /**

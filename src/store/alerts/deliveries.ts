@@ -58,7 +58,7 @@ export function deliveryRows(sql: AlertSql): DeliveryRows {
   }
 }
 
-/** Returns the events whose key the channel has never been given, without duplicates. */
+/** Returns the events that have never been queued for this channel, without duplicates. */
 function eventsNewToChannel(sql: AlertSql, channel: string, events: readonly AlertEvent[]): readonly AlertEvent[] {
   const byKey = new Map(events.toReversed().map((event) => [event.key, event]))
   const known = (key: string) => sql.row('select 1 from delivery_event where key = ? and channel = ?', key, channel)
@@ -202,8 +202,8 @@ function nextDeliveryMs(sql: AlertSql, channel: string): number | undefined {
 }
 
 /**
- * Marks events as covered by another delivery. The rows are kept, because the channel must not get their keys again and
- * because their state now follows the covering delivery.
+ * Marks events as covered by another delivery. The rows are kept, so that the events are not queued for the channel
+ * again and their state follows that of the other delivery.
  */
 function removeDeliveryEvents(sql: AlertSql, delivery: number, incidents: readonly number[], into = 0): number {
   const about = idList(incidents)
@@ -234,8 +234,8 @@ function keyOn(sql: AlertSql, channel: string, key: string): Delivery['state'] |
 }
 
 /**
- * Returns the state of a key for the other relay. In doubt it is `unknown`, so that the other relay delivers the event
- * too. That includes dead letters and dropped deliveries.
+ * Returns the delivery state of an event, for the other relay. If in doubt it returns `unknown`, so that the other
+ * relay delivers the event too. That includes dead letters and dropped deliveries.
  */
 function keyState(sql: AlertSql, key: string): 'delivered' | 'held' | 'unknown' {
   const states = sql

@@ -1,7 +1,7 @@
 import type { AlertRows, DueTimeLimits } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 
-/** Each of these queries reads only one end of an index. */
+/** The queries for the earliest due time of each table. Each reads only the first entry of an index. */
 const NEXT_DUE_QUERIES = [
   'select min(due_ms) from held_group',
   `select min(next_step_ms) from notification indexed by notification_due where state = 'open' and next_step_ms is not null`,
@@ -14,7 +14,10 @@ const NEXT_SILENCE_QUERIES = [
 ]
 
 type Clamp = readonly [what: keyof DueTimeLimits, statement: string]
-/** The due times that are clamped. Silences may legitimately end at any time, and a late expiry does no harm. */
+/**
+ * The statements that reset due times that are too far in the future. Silences are excluded because they may end at any
+ * time, and expiries because a late one does no harm.
+ */
 const CLAMPED: readonly Clamp[] = [
   ['stepMs', `update notification set next_step_ms = ? where state = 'open' and next_step_ms > ?`],
   ['reminderMs', `update incident set remind_at_ms = ? where status = 'firing' and remind_at_ms > ?`],

@@ -1,7 +1,7 @@
 import type { AlertRows, PostedMessage } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 
-/** Returns the accessors for posted messages. If several messages show an incident, the newest one counts. */
+/** Returns the accessors for posted messages. If several messages show an incident, the newest one is used. */
 export function messageRows(sql: AlertSql): Pick<AlertRows, 'messageOf' | 'putMessage' | 'forgetMessage'> {
   return {
     messageOf: (channel, incident) => messageOf(sql, channel, incident),

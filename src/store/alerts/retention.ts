@@ -7,8 +7,8 @@ export type AlertLimits = {
   /** Finished rows older than this are removed. */
   readonly retentionMs: number
   /**
-   * The row limit for each of incidents, notifications, deliveries and messages. Above it, the oldest finished rows are
-   * removed.
+   * The maximum number of rows in each of the incident, notification, delivery and message tables. Above it, the oldest
+   * finished rows are removed.
    */
   readonly maxAlerts: number
 }
@@ -27,8 +27,8 @@ type KeepFrom = { readonly byCount: number; readonly byAge: number }
 
 /**
  * Enforces the retention limits for alerts, a few batches per call. Only finished rows are removed. As in the event
- * history (`Retention`), age only counts once the clock has been stable, and only for rows before the first one that
- * was created within the limit.
+ * history, rows are only removed by age once the clock has been stable, and only up to the first row that is within the
+ * age limit.
  */
 export class AlertRetention {
   readonly #writer: Writer

@@ -8,7 +8,7 @@ const COLUMNS = ['matchers', 'starts_ms', 'ends_ms', 'made_by', 'comment']
 const INSERT = insertInto('silence', COLUMNS)
 const UPDATE = update('silence', COLUMNS)
 
-/** Returns the accessors for silences. A silence is no longer listed from the moment of its end time. */
+/** Returns the accessors for silences. A silence is no longer listed once its end time is reached. */
 export function silenceRows(sql: AlertSql): Pick<AlertRows, 'silences' | 'insertSilence' | 'updateSilence'> {
   return {
     silences: (nowMs) =>

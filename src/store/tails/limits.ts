@@ -8,7 +8,7 @@ export const LIMITS = {
   reboots: 50,
   /** The number of netconsole lines per host. */
   kernelLines: 1_000,
-  /** The number of tracked names. The oldest names are evicted to make room for new ones. */
+  /** The maximum number of nodes and hosts to track. The oldest are evicted to make room for new ones. */
   nodes: 128,
   hosts: 256,
 } as const

@@ -100,7 +100,10 @@ export class TailRows {
     return this.#prepare(sql).all(cluster, node, boot)
   }
 
-  /** Trims a tail to the limits. It deletes whole pieces, so slightly less than the limit may remain. */
+  /**
+   * Trims the stored journal of one boot to the limits. It deletes whole chunks of lines, so slightly less than the
+   * limit may remain.
+   */
   #shorten(node: NodeKey, boot: string): void {
     let lines = 0
     let characters = 0

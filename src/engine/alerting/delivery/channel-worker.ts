@@ -42,12 +42,12 @@ export class ChannelWorker {
   #bucket: Bucket
   #jobs: DirectJob[] = []
   #pausedUntilMs = Number.NEGATIVE_INFINITY
-  /** True if the service itself requested the pause. */
+  /** True if the notification service asked for the pause, for example with Retry-After. */
   #pauseAsked = false
   #triedMs = Number.NEGATIVE_INFINITY
   #closed = false
   #running: Promise<void> = Promise.resolve()
-  /** The call that is in flight. */
+  /** The notifier call that is currently in flight. */
   #calling: Promise<unknown> = Promise.resolve()
   #delivered = 0
   readonly #failures = new Map<string, number>()
@@ -268,9 +268,9 @@ export class ChannelWorker {
   }
 }
 
-/** A call is aborted after this time. */
+/** The timeout for one call to a notifier. */
 const CALL_TIMEOUT_MS = 30_000
-/** A call that is still running this long after the abort is abandoned. */
+/** How long to wait for a notifier call to return after it has been aborted. */
 const GRACE_MS = 5_000
 
 type Failed = Extract<SendOutcome, { ok: false }>
@@ -289,7 +289,7 @@ export async function callNotifier(
   if (outcome === 'stopped') return uncertainFailure('aborted', 'Sending was cancelled: the watchdog is stopping.')
   if (outcome === 'overdue') return uncertainFailure('timeout', `No reply within ${durationText(CALL_TIMEOUT_MS)}.`)
   if ('failed' in outcome) return uncertainFailure('agent-failed', `The integration failed: ${outcome.failed}`)
-  // The notifier reports the expired deadline as an abort.
+  // A notifier reports a timeout as an abort, so the error code is corrected here.
   if (!outcome.ok && outcome.code === 'aborted') {
     return stop.aborted
       ? outcome

@@ -61,11 +61,11 @@ const BACKFILL_PAGE_SIZE = 50
  */
 export class FirstChannelBackfill {
   /**
-   * The start time of the current scan. It is part of the event key, so an incident with several dead letters is
-   * announced only once.
+   * The start time of the current scan. It is part of the deduplication key, so an incident with several dead letters
+   * causes only one notification.
    */
   #sinceMs: number | undefined = 0
-  /** The cursor of the next page. */
+  /** The pagination cursor: the next page starts below this delivery ID. */
   #beforeId: number | undefined
 
   /** Restarts the scan, because channels may have been added. */

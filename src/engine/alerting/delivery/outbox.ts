@@ -135,7 +135,10 @@ export class Outbox {
     return settled
   }
 
-  /** Records only the delivery's state, without any follow-up. A duplicate message is better than a lost one. */
+  /**
+   * Records only whether the delivery succeeded, as a fallback after an internal error. This may cause a duplicate
+   * message, which is better than a lost one.
+   */
   #recordStateOnly(delivery: Delivery, outcome: SendOutcome): AttemptResult | undefined {
     const { ledger } = this.#parts
     const nowMs = ledger.nowMs()
@@ -167,7 +170,7 @@ type AttemptResult = {
   /** The number of consecutive failed attempts. */
   readonly failures: number
   readonly pauseMs: number
-  /** True if the service itself requested the pause. */
+  /** True if the notification service asked for the pause, for example with Retry-After. */
   readonly asked: boolean
 }
 
@@ -244,8 +247,8 @@ function describeDelivery({ edit, update }: OutgoingMessage, edits: Notifier['ed
 
 /**
  * Queues a separate delivery for the recipients that a partly successful message did not reach. The partial success is
- * enough to stop escalation. The new delivery uses update events, because the channel already has the keys of the
- * original events.
+ * enough to stop escalation. The new delivery uses update events, because the original events would be dropped as
+ * duplicates.
  */
 function queueRemainingRecipients(
   work: AlertTransaction,

@@ -18,7 +18,7 @@ import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
 import type { AlertEventIdentity } from './direct.ts'
 import type { Relay } from './relay.ts'
 
-/** Another queued delivery, and those of its incidents that the outgoing message covers. */
+/** Another queued delivery that is merged into the outgoing message, with the IDs of the incidents that they share. */
 export type MergedDelivery = { readonly delivery: number; readonly incidents: readonly number[] }
 
 /**
@@ -39,7 +39,7 @@ export type PreparedDelivery =
   | { readonly kind: 'idle'; readonly dueMs?: number }
   /** A delivery was dropped or postponed, so the caller should try again. */
   | { readonly kind: 'again' }
-  /** The other relay must be asked about these keys first. */
+  /** The other relay must first be asked whether it has already delivered the events with these keys. */
   | { readonly kind: 'ask'; readonly keys: readonly string[] }
   | { readonly kind: 'send'; readonly delivery: Delivery; readonly sent: OutgoingMessage }
 
@@ -72,7 +72,7 @@ export function prepareDelivery(
   const before = others.find(({ progress }) => progress !== undefined)
   if (before !== undefined) return postponeAfter(work, delivery, before)
   const updates = onlyUpdates(events)
-  // Another queued message will cover these updates.
+  // The edit is unnecessary, because another queued message will show the same changes.
   if (updates && others.length > 0) return drop(work, delivery)
   return prepareMessage(work, delivery, events, others)
 }
@@ -173,8 +173,8 @@ function firesAgain(rows: AlertTransaction['rows'], { id, status, fingerprint }:
 }
 
 /**
- * Returns the oldest incident of any message that already shows one of these incidents, so that the thread stays the
- * same as alerts join and end.
+ * Returns the incident that identifies the message thread. It is the oldest one in any earlier message about these
+ * incidents, so that the thread stays the same as alerts are added and resolved.
  */
 function threadRootIncident({ rows }: AlertTransaction, channel: string, notified: readonly NotifiedIncident[]) {
   const ids = notified.flatMap(({ incident }) => [
@@ -207,7 +207,7 @@ function partlySentMessage({ frozen, progress }: Delivery): OutgoingMessage | un
   return parseJson(frozen) as OutgoingMessage | undefined
 }
 
-/** The other paths by which an event may already have been sent. */
+/** The ways in which an event may already have been sent: by the other relay, or directly from memory. */
 export type NotifiedElsewhere = {
   readonly relay: Relay
   /**
@@ -217,10 +217,7 @@ export type NotifiedElsewhere = {
   readonly sentDirectly: (channel: string, fact: AlertEventIdentity) => boolean
 }
 
-/**
- * A delivery of this age was delayed by an outage of the daemon or the channel, so the other relay may have delivered
- * it already.
- */
+/** A delivery this old was probably delayed by an outage, so the other relay may have sent it already. */
 const RELAY_RECHECK_AGE_MS = 60_000
 
 /** Returns the keys of the events that the other relay must be asked about before they are sent. */

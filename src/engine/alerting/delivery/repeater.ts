@@ -35,8 +35,8 @@ type ServerResendState = {
 }
 
 /**
- * The interval for checking whether a server missed a message. It applies after each message for as long as a call can
- * take.
+ * How often to check whether a server missed a message. Checks continue after each message until its request must have
+ * finished.
  */
 const CHECK_INTERVAL_MS = 5_000
 const MAX_RESPONSE_TIME_MS = 90_000
@@ -240,8 +240,8 @@ type TrackedAlertsParts = {
 }
 
 /**
- * `shownUntilMs` is set for a one-off alert that expires by itself. `overSinceMs` is the time at which the alert was
- * first seen resolved. Both are monotonic.
+ * An alert that is being resent. `shownUntilMs` is the expiry of a one-off alert, and `overSinceMs` is the time at
+ * which the alert was first seen resolved. Both use the monotonic clock.
  */
 type TrackedAlert = { readonly incident: number; readonly shownUntilMs?: number; readonly overSinceMs?: number }
 
@@ -257,7 +257,7 @@ const COMPLETED_STATES: readonly Delivery['state'][] = ['delivered', 'merged', '
 class TrackedAlerts {
   readonly #channel: string
   readonly #parts: TrackedAlertsParts
-  /** The alerts, keyed as the server distinguishes them: by fingerprint, or by incident for a one-off alert. */
+  /** The tracked alerts, keyed by fingerprint as in Alertmanager. One-off alerts are keyed by incident ID instead. */
   readonly #held = new Map<string, TrackedAlert>()
 
   constructor(channel: string, parts: TrackedAlertsParts) {
@@ -361,7 +361,7 @@ class TrackedAlerts {
     const held = this.#held.get(key)
     if (held === undefined) return []
     const [incident] = this.#parts.store.listIncidents({ limit: 1, beforeId: held.incident + 1 })
-    // A failed read says nothing about the alert, so it stays tracked.
+    // Keep tracking the alert, because a failed read does not mean that it has ended.
     if (incident?.id !== held.incident) return []
     const nowMs = this.#nowMs()
     const { shownUntilMs, overSinceMs = nowMs } = held
@@ -378,8 +378,8 @@ class TrackedAlerts {
   }
 
   /**
-   * Reports whether an incident belongs on this channel. That includes a channel that never had a message about it but
-   * is now first in its chain, because the channel may be new or renamed.
+   * Reports whether an incident should be resent to this channel. That includes a channel that never received it but is
+   * now the first escalation step, because the channel may be new or renamed.
    */
   #belongsOnChannel(incident: Incident): boolean {
     if (!isRepeated(incident)) return false

@@ -136,7 +136,7 @@ async function withdrawOpenMessages(
   if (notifier.edits !== 'end') return
   const open = ledger.run((work) => ({
     refs: forgetOpen(work, notifier.name),
-    // This message is a placeholder and is never displayed.
+    // The request requires a message, but this one is never displayed.
     message: canaryMessage('test', 'gone', work.setup.speaker, work.nowMs),
   }))
   if (!open.ok) return

@@ -14,10 +14,11 @@ import type { Relay } from '../delivery/relay.ts'
 import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
 import { announceUpdate, openNotifications } from './notifications.ts'
 
-// An event is held for each of its receivers (`announce`) until its group is due (`flushDue`).
+// This file groups alert events. Each event is buffered per receiver until its group is due to be sent.
 
 /**
- * Holds an event for each of its receivers until the group wait, quiet hours or the wait for the other relay is over.
+ * Buffers an alert event for each of its receivers until the group wait, the quiet hours or the wait for the other
+ * relay has ended.
  */
 export function announce(work: AlertTransaction, incident: Incident, kind: AlertEventKind, atMs: number): void {
   if (kind === 'update') return announceUpdate(work, incident)
@@ -194,7 +195,7 @@ function staysQuiet({ nowMs, setup }: AlertTransaction, { severity }: Incident):
   return isQuiet(setup.policy.quietHours, severity, setup.quietMinute(nowMs))
 }
 
-/** Marks an incident as notified although the other relay delivered it, so that its resolution is sent too. */
+/** Marks an incident as notified after the other relay delivered it, so that its resolution is sent too. */
 function sentByOtherRelay(work: AlertTransaction, incident: Incident, event: AlertEvent): void {
   addTimelineEntries(work, incident.id, [
     { kind: 'sent', sentence: `The other relay has delivered it (${event.kind}).` },

@@ -32,7 +32,7 @@ import { type AlertTransaction, addTimelineEntries } from '../ledger.ts'
 
 export type Group = { readonly receiver: ReceiverPolicy; readonly group: string; readonly digest: boolean }
 
-/** This exceeds the number of deliveries that any chain creates for one incident. */
+/** The query limit, which is higher than the number of deliveries that one incident can have. */
 const MAX_DELIVERIES = 100
 const UPLINK_DOWN: OwnAlertName = 'WatchdogUplinkDown'
 
@@ -79,7 +79,8 @@ function openNotification(
     events,
   )
   if (posts.length === 0) return leaveUndelivered(work, notification, receiver, events, about)
-  // Every channel already has these events from another receiver, so no delivery result will trigger a review.
+  // If every channel already got these events through another receiver, nothing is queued, so the notification is
+  // evaluated right away.
   if (queueDeliveries(work, notification, posts, events, about) === 0) reviewNotification(work, notification.id)
 }
 
@@ -96,7 +97,10 @@ function withLocal(
   return [...posts, ...local.map(({ name }) => ({ channel: name, step: 0 }))]
 }
 
-/** Returns the escalation step that the firing alerts reached, so that their resolution goes equally far. */
+/**
+ * Returns the escalation step that the alerts reached while firing, so that the same channels are told about their
+ * resolution.
+ */
 function reachedStep({ listDeliveries }: AlertTransaction, receiver: string, events: readonly AlertEvent[]): number {
   let reached = 0
   for (const incident of incidentsOf(events.filter(({ kind }) => kind === 'resolved'))) {
@@ -326,7 +330,7 @@ function worthSendingOn(
   })
 }
 
-/** Changes within this time are combined into one edit. */
+/** Changes to an incident within this time are combined into one edit of its message. */
 const EDIT_DELAY_MS = 3_000
 /** Edits have no receiver, because they go to every channel that shows a message about the incident. */
 const NO_RECEIVER = ''

@@ -30,7 +30,9 @@ export type HeartbeatsInParts = {
 
 /** The longest time between two checks. Regular checks detect a stall of this process and retry failed writes. */
 export const CHECK_INTERVAL_MS = 15_000
-/** A check that is later than this means that the process stalled, so incoming heartbeats may have been lost. */
+/**
+ * If a periodic check is delayed by more than this, the process has stalled and may have missed incoming heartbeats.
+ */
 export const STALL_THRESHOLD_MS = 30_000
 
 const HEARTBEAT_ALERT_RESOLVED =
@@ -43,7 +45,7 @@ export class HeartbeatsIn implements Port {
   readonly #kept: HeartbeatRowStore
   readonly #rows = new Map<string, SenderRecord>()
   #expectations = new Map<string, ExpectedSender>()
-  /** The matchers of each expectation whose heartbeat arrives as an alert. */
+  /** The label matchers for each sender whose heartbeat arrives as an alert. */
   #alertMatchers: readonly (readonly [ExpectedSender, readonly Matcher[]])[] = []
   /** The time since which the process has been listening without interruption. */
   #graceFrom: At
@@ -68,7 +70,10 @@ export class HeartbeatsIn implements Port {
     this.reconfigure(this.#parts.expectations)
   }
 
-  /** Applies new expectations. Remaining senders keep their state, and the alerts of removed senders are resolved. */
+  /**
+   * Applies a new list of expected senders. Those that remain keep their state, and the alerts of removed senders are
+   * resolved.
+   */
   reconfigure(expectations: readonly ExpectedSender[]): void {
     const now = this.#parts.clock.now()
     this.#expectations = new Map(expectations.map((expectation) => [expectation.name, expectation]))
@@ -155,7 +160,7 @@ export class HeartbeatsIn implements Port {
   }
 
   #detectStall(now: At): void {
-    // In a lab with scaled time, a short real delay appears as a long one.
+    // The limit is scaled, because the simulator's fast clock makes a short real delay look like a long one.
     const limitMs = CHECK_INTERVAL_MS + STALL_THRESHOLD_MS * Math.max(1, this.#parts.clock.pace)
     const quietMs = elapsedMs(this.#checkedAt, now)
     this.#checkedAt = now
@@ -208,8 +213,8 @@ export class HeartbeatsIn implements Port {
 }
 
 /**
- * Returns undefined if the expectation has no matchers or one of them is invalid, because the remaining ones would
- * match too much.
+ * Parses a sender's label matchers. Returns undefined if there are none or one is invalid, because the remaining ones
+ * would match too many alerts.
  */
 function matchersOf({ alertMatchers = [] }: ExpectedSender): readonly Matcher[] | undefined {
   const matchers = alertMatchers.flatMap((text) => {

@@ -27,7 +27,7 @@ type HeartbeatsOutParts = {
   readonly onFailing?: (heartbeat: string, failure: HeartbeatFailure | undefined) => void
 }
 
-/** Health changes within this time are reported together, because failures rarely come alone. */
+/** Health changes within this time are reported together, because several checks often fail at once. */
 export const DEBOUNCE_MS = 250
 
 /**
@@ -93,13 +93,16 @@ export class HeartbeatsOut {
 
 /** The longest time between two health checks if no change is signalled. */
 export const CHECK_INTERVAL_MS = 10_000
-/** This exceeds every sender's own timeout. A sender that hangs anyway then loses only one heartbeat. */
+/**
+ * The timeout for sending a heartbeat. It is longer than each sender's own timeout and only catches a sender that
+ * hangs.
+ */
 export const CALL_LIMIT_MS = 90_000
 /** The retry delays after a failed heartbeat. A retry is skipped if the next heartbeat is due first. */
 export const RETRY_AFTER_MS = [2_000, 8_000] as const
-/** A check that is later than this means that the whole process stalled. */
+/** If a timer fires later than this, the whole process has stalled. */
 export const STALL_THRESHOLD_MS = 30_000
-/** For this long after a stall, an unhealthy result may only reflect stale data. */
+/** How long unhealthy results are ignored after the process has stalled, because they may be based on stale data. */
 export const SETTLES_IN_MS = 45_000
 
 type CallKind = 'start' | 'beat'
@@ -258,7 +261,7 @@ class HeartbeatLoop {
   }
 }
 
-/** Healthchecks drops pings beyond five per minute. */
+/** The default rate limit, which is that of Healthchecks.io. It drops pings beyond five per minute. */
 export const MAX_PER_MINUTE = 5
 const MINUTE_MS = 60_000
 /** The longest backoff that an external service can impose. */

@@ -8,16 +8,16 @@ import type { AlertTransaction } from '../ledger.ts'
 import { writeStep } from './incidents.ts'
 
 const MAX_ROWS = 64
-/** A turn stops taking rows after this time. */
+/** The time limit for processing one batch of inbox rows. */
 const TURN_MS = 4
 /** The maximum number of failing rows to skip. More failures than this suggest that the rows are not the cause. */
 const MAX_SKIPPED = 100
 
-/** Processes a few inbox rows per turn. A row that fails stays in the inbox and does not block the others. */
+/** Processes inbox rows in small batches. A row that fails stays in the inbox and does not block the others. */
 export class InboxProcessor {
   readonly #clock: Clock
   readonly #skipped = new Set<number>()
-  /** The number of rows still to process one per turn, in order to find the row that caused an internal error. */
+  /** The number of rows that must still be processed individually to find the one that caused an internal error. */
   #rowsToIsolate = 0
   #currentRowId: number | undefined
 
@@ -48,8 +48,8 @@ export class InboxProcessor {
   }
 
   /**
-   * Handles a turn that threw. Returns `looking` while it searches for the failing row, then that row's ID. The row is
-   * skipped until the next start. Returns undefined if no row caused the error.
+   * Handles an exception from processing a batch. Returns `looking` while it searches for the failing row, then that
+   * row's ID. The row is skipped until the next start. Returns undefined if no row caused the error.
    */
   failed(): number | 'looking' | undefined {
     const at = this.#currentRowId

@@ -19,7 +19,7 @@ const DISABLED: TimelineLine = {
   sentence: 'Nobody is notified: the alert is disabled in the configuration.',
 }
 
-/** Stores one change of an incident and announces its events. */
+/** Stores one change of an incident and queues the resulting notifications. */
 export function writeStep(work: AlertTransaction, step: IncidentStep, atMs = work.nowMs): Incident {
   const fresh = !hasRow(step.incident)
   const cause = fresh ? work.muting.causeOf(work.rows, step.incident, work.nowMs) : undefined
@@ -46,10 +46,7 @@ function isDisabled({ setup }: AlertTransaction, { source, labels }: Incident): 
   return source === 'own' && setup.policy.disabled.includes(labels.alertname ?? '')
 }
 
-/**
- * Schedules a muting sweep. A new source alert inhibits alerts that are already firing, and a resolved one releases
- * them.
- */
+/** Schedules a re-evaluation of muted alerts if this incident has started or stopped inhibiting others. */
 function scheduleMutingSweep(work: AlertTransaction, incident: Incident, inhibitedOthers: boolean): void {
   const inhibits = work.muting.inhibits(incident)
   if (inhibits && !inhibitedOthers) work.after(() => work.effects.lookAgain('firing'))
@@ -105,7 +102,7 @@ export class MutingSweep {
     else this.#again[at] = true
   }
 
-  /** Reloads the silences. It runs first in each turn, before any decision. */
+  /** Reloads the silences. The dispatcher calls this first, so that all its decisions use the current ones. */
   readSilences({ muting, rows, nowMs }: AlertTransaction): false {
     if (muting.readSilences(rows, nowMs)) this.ask('muted')
     return false
@@ -140,7 +137,9 @@ export class MutingSweep {
   }
 }
 
-/** Schedules a missing reminder, because a reload may have just enabled reminders. */
+/**
+ * Schedules a reminder for an incident that has none, because a configuration reload may have just enabled reminders.
+ */
 function remindLater({ rows, setup, nowMs }: AlertTransaction, incident: Incident): void {
   if (!incident.told || incident.remindAtMs !== undefined) return
   const remindAtMs = nextReminderMs(incident, setup.policy.remindEveryMs, nowMs)

@@ -14,7 +14,7 @@ import type { AlertRows } from '../../../ports/alert-store.ts'
 const PAGE = 500
 /** The longest chain of inhibitions to follow. A longer chain is assumed to be a cycle. */
 const MAX_INHIBITION_DEPTH = 8
-/** The maximum number of matching source alerts to examine, since any of them will do. */
+/** The maximum number of inhibiting alerts to examine. One match is enough to mute an alert. */
 const MAX_TRIED = 64
 
 type Firing = { readonly severity: AlertSeverity; readonly keys: readonly string[]; readonly inhibitedBy?: number }
@@ -129,7 +129,7 @@ export class Muting {
         if (tries > MAX_TRIED) break
         const root = source === own ? undefined : this.#rootOf(source, own)
         if (root === undefined) continue
-        // Keep the current source if it still applies.
+        // Prefer the incident that already inhibits this one, if it still applies.
         if (incident.muted?.by === 'inhibition' && incident.muted.id === root) return root
         if (found === undefined || root < found) found = root
       }

@@ -80,7 +80,7 @@ export function parseStoredHealth(value: unknown, nowMs: number, maxPauseMs: num
 
 /** The uplink counts as down once nothing has been reachable for this long. */
 const UPLINK_DOWN_MS = 60_000
-/** Attempts older than this are ignored. It exceeds the longest retry delay. */
+/** Delivery attempts older than this are ignored. The limit is longer than the longest retry delay. */
 const RECENT_MS = 1_200_000
 const UNREACHABLE_CODES: readonly string[] = ['unreachable', 'timeout']
 
@@ -92,7 +92,10 @@ type LastAttempt = { readonly atMs: number; readonly failingSinceMs: number | un
  */
 export class Uplink {
   readonly #channels = new Map<string, LastAttempt>()
-  /** Undefined after a start, because it is unknown what the previous process reported. */
+  /**
+   * Whether the uplink is down. It is undefined after a start, because it is unknown what the previous process
+   * reported.
+   */
   #down: boolean | undefined
 
   /** Records the result of an attempt, and returns the observation to report, if any. */

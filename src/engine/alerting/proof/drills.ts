@@ -122,7 +122,7 @@ export class Drills {
 
   #nextMs({ everyMs, atMinute }: DrillSettings, nowMs: number): number {
     if (atMinute === undefined) return nowMs + everyMs
-    // Choose the occurrence of that minute that is closest to one period from now.
+    // Choose the day on which the configured time is closest to one interval from now.
     const earliestMs = nowMs + Math.max(0, everyMs - DAY_MS / 2)
     return nextMinuteMs(atMinute, this.#parts.localMinute(earliestMs), earliestMs)
   }
