@@ -239,7 +239,7 @@ function resultOf({ code, sentence, mayHaveLanded }: DeviceError): CommandResult
 
 function timerResult(outcome: DeviceOutcome<void> | undefined): CommandResult {
   if (outcome === undefined) {
-    return { outcome: 'failed', code: 'not-supported', sentence: 'The device has no timer of its own.' }
+    return { outcome: 'failed', code: 'not-supported', sentence: 'The device has no built-in timer.' }
   }
   return outcome.ok ? { outcome: 'ok' } : resultOf(outcome.error)
 }

@@ -298,7 +298,7 @@ export class Engine {
   async #action(action: PlanAction | UpdateAction, committed: boolean): Promise<void> {
     const isInTerm = this.#sameTermCheck()
     const result: ActionResult = !committed
-      ? failedAction('store-unavailable', 'The state could not be written, so nothing was requested.')
+      ? failedAction('store-unavailable', 'The state could not be written, so the action was not started.')
       : await this.#run(action)
     if (isInTerm()) this.feed({ kind: 'action-result', action: action.id, result })
   }

@@ -166,7 +166,7 @@ export class AccountFile implements AccountStore {
     this.close()
     const why = failureOf(error, `The accounts in ${this.#file} cannot be ${how}`)
     if (why.code !== 'corrupt') return why
-    return { ...why, sentence: `${why.sentence} Restore it, or move it away and add the accounts again.` }
+    return { ...why, sentence: `${why.sentence} Restore it, or move the file aside and add the accounts again.` }
   }
 }
 

@@ -62,7 +62,7 @@ function removeDraft(draft: string): void {
 }
 
 function alreadyExistsFailure(target: string): StoreFailure {
-  return failure('exists', `The backup ${target} exists already and is not overwritten.`)
+  return failure('exists', `The backup ${target} already exists and was not overwritten.`)
 }
 
 function integrityError(draft: string): string | undefined {

@@ -105,8 +105,8 @@ function digest(text: string): string {
 
 /** Writes a breadcrumb. If that fails, an existing one stays intact, because its outlet may already be off. */
 function put(stateDirectory: string, folder: string, breadcrumb: Breadcrumb): CommitOutcome {
-  const what = `The breadcrumb of ${breadcrumb.device} outlet ${breadcrumb.outlet} cannot be written`
-  if (!breadcrumbSchema.safeParse(breadcrumb).success) return failure('invalid', `${what}: it could not be read back.`)
+  const what = `The breadcrumb file for outlet ${breadcrumb.outlet} of ${breadcrumb.device} cannot be written`
+  if (!breadcrumbSchema.safeParse(breadcrumb).success) return failure('invalid', `${what}: its content is invalid.`)
   const name = fileName(breadcrumb)
   const draft = join(folder, `.${name}.draft`)
   try {

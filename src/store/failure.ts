@@ -97,7 +97,7 @@ function systemReason(code: string, message: string): [StoreFailureCode, string]
       return ['read-only', 'the file system is read-only']
     case 'ENOTDIR':
     case 'EEXIST':
-      return ['not-a-directory', 'something that is not a directory is in the way']
+      return ['not-a-directory', 'part of the path is not a directory']
     case 'ENOENT':
       return ['missing', 'no such file or directory']
     default:

@@ -16,7 +16,10 @@ describe('the lock of a state directory', () => {
     if (!first.ok) throw new Error(first.sentence)
     const second = acquireLock(directory)
     expect(second).toMatchObject({ ok: false, code: 'in-use', pid: process.pid })
-    expect(second).toHaveProperty('sentence', expect.stringContaining(`(pid ${process.pid}) already runs on the state`))
+    expect(second).toHaveProperty(
+      'sentence',
+      expect.stringContaining(`(pid ${process.pid}) is already using the state directory`),
+    )
     expect(acquireLock(directory).ok).toBe(false)
     first.lock.release()
     first.lock.release()

@@ -66,13 +66,13 @@ function refusal(why: StoreFailure, directory: string, lockFile: string, pidFile
   if (why.code === 'corrupt') {
     return failure(
       'corrupt',
-      `The lock ${lockFile} was not made by the watchdog: it should be empty. Remove it if no watchdog is running.`,
+      `The lock file ${lockFile} should be empty but is not. Remove it if no watchdog is running.`,
     )
   }
   if (why.code !== 'in-use') return why
   const pid = readPid(pidFile)
   const who = pid === undefined ? 'Another watchdog' : `Another watchdog (pid ${pid})`
-  const sentence = `${who} already runs on the state in ${directory}. Two instances would switch the same outlets, so stop it first, or give this one a state directory of its own.`
+  const sentence = `${who} is already using the state directory ${directory}. Two instances would switch the same outlets, so stop it first, or give this one a separate state directory.`
   return { ...failure('in-use', sentence), pid }
 }
 

@@ -35,10 +35,10 @@ export function schemaVersion(database: DatabaseSync): SchemaVersion {
 /** Checks that the file belongs to this program and that its schema is not newer than the supported one. */
 export function acceptSchema(file: string, found: SchemaVersion, newest: number): StoreResult {
   if (found.applicationId !== APPLICATION_ID) {
-    return failure('foreign', `${file} is a database of another program: it is left as it is.`)
+    return failure('foreign', `${file} is another program's database and was left unchanged.`)
   }
   if (found.version > newest) {
-    const sentence = `The state in ${file} was written by a newer version of this program (schema ${found.version}, this one knows ${newest}): run that version, or restore a backup of the older state.`
+    const sentence = `The state in ${file} was written by a newer version of this program (schema ${found.version}; this version supports up to ${newest}). Run that version, or restore a backup of the older state.`
     return failure('newer-schema', sentence)
   }
   return { ok: true }

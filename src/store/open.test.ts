@@ -204,10 +204,10 @@ describe('opening is refused with a message and changes nothing', () => {
 
   test('opening is refused if the state file is a directory or a link', () => {
     mkdirSync(file)
-    refusedWith('not-a-file', 'it is not a plain file')
+    refusedWith('not-a-file', 'it is not a regular file')
     rmSync(file, { recursive: true })
     symlinkSync(join(directory, 'elsewhere'), file)
-    refusedWith('not-a-file', 'it is not a plain file')
+    refusedWith('not-a-file', 'it is not a regular file')
     expect(existsSync(file)).toBe(false)
   })
 
@@ -225,7 +225,7 @@ describe('opening is refused with a message and changes nothing', () => {
     const database = new DatabaseSync(file)
     database.exec('create table photos (id)')
     database.close()
-    refusedWith('foreign', 'is a database of another program')
+    refusedWith('foreign', "is another program's database")
   })
 
   test('a state that another store has open is refused', () => {

@@ -82,12 +82,15 @@ function inspectStateFile(file: string): FileCondition {
   try {
     const stat = lstatSync(file, { throwIfNoEntry: false })
     if (stat === undefined) {
-      const lost = existsSync(wal) ? `The state file ${file} is gone, and only its journal was left.` : undefined
+      const lost = existsSync(wal)
+        ? `The state file ${file} is missing; only its write-ahead log was found.`
+        : undefined
       return { ok: true, missing: true, lost }
     }
-    if (!stat.isFile()) return failure('not-a-file', `The state file ${file} cannot be opened: it is not a plain file.`)
+    if (!stat.isFile())
+      return failure('not-a-file', `The state file ${file} cannot be opened: it is not a regular file.`)
     for (const name of [file, wal]) if (existsSync(name)) accessSync(name, constants.R_OK | constants.W_OK)
-    const lost = stat.size < MIN_DATABASE_BYTES ? `The state file ${file} is empty or cut off.` : undefined
+    const lost = stat.size < MIN_DATABASE_BYTES ? `The state file ${file} is empty or truncated.` : undefined
     return { ok: true, missing: false, lost }
   } catch (error) {
     return failureOf(error, `The state file ${file} cannot be opened`)
@@ -125,7 +128,7 @@ function createAndOpen(
   const opening: OpenDatabaseResult = created.ok ? openDatabase(file, migrations) : created
   if (opening.ok) return finish(opening.database, options, file, found)
   opening.damaged?.close()
-  const before = found.movedAsideTo === undefined ? '' : `The former state was moved to ${found.movedAsideTo}. `
+  const before = found.movedAsideTo === undefined ? '' : `The previous state was moved to ${found.movedAsideTo}. `
   return failure(opening.code, before + opening.sentence)
 }
 

@@ -92,10 +92,10 @@ export class JournalWithReserve implements Journal {
   }
 
   #write(rows: readonly Change[]): CommitOutcome {
-    const what = `The reserve ${this.#file} cannot be written`
+    const what = `The reserve file ${this.#file} cannot be written`
     const sequence = this.#sequence + 1
     const packed = gzipSync(JSON.stringify({ sequence, rows }))
-    if (LENGTH_BYTES + packed.length > SLOT_BYTES) return failure('full', `${what}: the orders do not fit into it.`)
+    if (LENGTH_BYTES + packed.length > SLOT_BYTES) return failure('full', `${what}: the data is too large for it.`)
     const slot = Buffer.concat([Buffer.alloc(LENGTH_BYTES), packed])
     slot.writeUInt32BE(packed.length)
     try {

@@ -134,7 +134,7 @@ export class SqliteStore implements Store {
   }
 
   #read<T>(read: (database: DatabaseSync) => T): T | StoreFailure {
-    if (this.#writer.closed) return failure('closed', 'The state cannot be read: it was closed.')
+    if (this.#writer.closed) return failure('closed', 'The state cannot be read: the database is closed.')
     try {
       return read(this.#database)
     } catch (error) {
@@ -159,7 +159,8 @@ export class SqliteStore implements Store {
   }
 
   backup(file: string): Promise<BackupOutcome> {
-    if (this.#writer.closed) return Promise.resolve(failure('closed', 'The state cannot be copied: it was closed.'))
+    if (this.#writer.closed)
+      return Promise.resolve(failure('closed', 'The state cannot be copied: the database is closed.'))
     return backupTo(this.#database, file)
   }
 

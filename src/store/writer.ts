@@ -34,14 +34,14 @@ export class Writer {
    * rollback.
    */
   write<T>(what: string, work: () => T): WriteResult<T> {
-    if (this.#writing) throw new Error('A transaction of the state was begun within another.')
+    if (this.#writing) throw new Error('State transactions cannot be nested.')
     const usable = this.usable(what)
     if (!usable.ok) return usable
     this.#writing = true
     try {
       this.database.exec('begin immediate')
       const value = work()
-      if (value instanceof Promise) throw new Error('A transaction of the state cannot wait for anything.')
+      if (value instanceof Promise) throw new Error('A state transaction must be synchronous.')
       this.database.exec('commit')
       this.#journalId ??= fileId(`${this.#file}-wal`)
       return { ok: true, value }
@@ -59,7 +59,7 @@ export class Writer {
    * accepts writes.
    */
   usable(what: string): StoreResult {
-    if (this.#closed) return failure('closed', `${what}: it was closed.`)
+    if (this.#closed) return failure('closed', `${what}: the database is closed.`)
     if (!this.#writing && this.database.isTransaction) this.#rollback()
     const moved = this.#fileId !== fileId(this.#file) ? this.#file : this.#movedJournal()
     if (moved === undefined) return { ok: true }

@@ -41,7 +41,7 @@ export type ActionRunnerParts = {
 
 const VERIFY_INTERVAL_MS = 2_000
 
-const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
+const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'The action completed.' }
 
 const TIMED_OUT: ActionResult = { outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' }
 
@@ -153,7 +153,7 @@ export class ActionRunner implements Actions {
     const asked = await watch?.act(action, signal)
     if (sent?.ok === true || asked?.ok === true) return DONE
     if (asked !== undefined) return resultOfFailure(asked)
-    return failed('not-configured', sent?.sentence ?? 'Waking it needs its MAC address or another running node.')
+    return failed('not-configured', sent?.sentence ?? 'Wake-on-LAN needs a MAC address or another running node.')
   }
 
   async #verifyHa(

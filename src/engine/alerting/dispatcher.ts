@@ -148,7 +148,7 @@ export class Dispatcher {
     if (this.#internalErrors.has(what)) return
     this.#internalErrors.add(what)
     this.#parts.log('error', `Internal error in the alert path (${what}): ${words}`)
-    const sentence = `A part of the alert path (${what}) has an internal error; the rest keeps working. The log has the details: please report it.`
+    const sentence = `An internal error occurred in one step of alert processing (${what}). The other steps are still running. Please report this, with the details from the log.`
     this.#parts.observe({ code: 'alert-path-mistake', sentence })
   }
 }

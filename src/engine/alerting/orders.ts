@@ -156,7 +156,7 @@ function replayLetters(work: AlertTransaction, letters: readonly Delivery[], by:
       attempts: 0,
       plain: false,
     })
-    const sentence = `${by} put it back into the queue of ${letter.channel}.`
+    const sentence = `${by} queued the message again for ${letter.channel}.`
     addTimelineEntries(work, incidentsOf(rows.deliveryEvents(id)), [{ kind: 'note', sentence }])
     work.after(() => work.effects.wakeChannel(letter.channel, true))
     count += 1
@@ -170,5 +170,5 @@ function answer(code: string, sentence: string): AlertAnswer {
 
 /** Returns the result of a command, or a failure if its transaction could not be committed. */
 export function answerOrStoreFailure<T extends AlertAnswer>(done: TransactionResult<T>): T | AlertAnswer {
-  return done.ok ? done.value : failure('store-unavailable', `It could not be written: ${done.sentence}`)
+  return done.ok ? done.value : failure('store-unavailable', `The change could not be saved: ${done.sentence}`)
 }

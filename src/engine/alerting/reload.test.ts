@@ -20,7 +20,7 @@ describe('a reload', () => {
     expect(bench.path.deliveries({ states: ['dead'], limit: 9 })).toMatchObject([
       {
         channel: 'chat',
-        lastError: { code: 'channel-gone', sentence: 'The channel chat is not configured any more.' },
+        lastError: { code: 'channel-gone', sentence: 'The channel chat is no longer configured.' },
       },
     ])
     // The dead letters remain visible to operators.

@@ -55,7 +55,7 @@ export class GuestCommands implements GuestWatchdogs {
     if (!status.ok || !order.inside || status.value.verdict === 'fed') return status
     const notInside = (why: string) =>
       failure('refused', `The watchdog device is configured, but the guest could not be set up to feed it. ${why}`)
-    if (status.value.inside === undefined) return notInside(status.value.trouble ?? 'That needs a running Linux guest.')
+    if (status.value.inside === undefined) return notInside(status.value.trouble ?? 'It must be a running Linux VM.')
     const result = await monitor.parts.act('order', guest, { do: 'set-up-feeding' })
     if (result.outcome !== 'done') return notInside(result.sentence)
     const sentence = `${order.by} installed feed-i6300esb.service in ${guestOnNode(guest)}.`

@@ -91,7 +91,7 @@ export class HangTest {
       if (signal.aborted)
         return this.#end(
           'failed',
-          'could not be monitored to the end, because proxmox-watchdog was stopped or reloaded.',
+          'was not monitored until the end of the test, because proxmox-watchdog was stopped or reloaded.',
         )
       boot = read.ok ? read.value : undefined
       if (!read.ok || read.value.id === before.id) continue
@@ -99,7 +99,10 @@ export class HangTest {
       if (boot?.timer?.causedBoot === false) return this.#end('failed', 'is back, but its watchdog did not reset it.')
       if (boot?.timer?.active !== true) continue
       const took = durationText(elapsedMs(began, clock.now()))
-      return this.#end('passed', `was reset by its watchdog, was back after ${took}, and feeds it again.`)
+      return this.#end(
+        'passed',
+        `was reset by its watchdog, was back after ${took}, and is feeding the watchdog again.`,
+      )
     }
     this.#end('failed', describeTimeout(before, boot, limitMs))
   }
@@ -118,5 +121,5 @@ export class HangTest {
 
 function describeTimeout(before: GuestBoot, boot: GuestBoot | undefined, limitMs: number): string {
   if (boot === undefined) return `is not back after ${durationText(limitMs)}. Check its console.`
-  return boot.id === before.id ? 'did not hang.' : 'is back, but nothing feeds its watchdog after the boot.'
+  return boot.id === before.id ? 'did not hang.' : 'is back, but nothing is feeding its watchdog after the reboot.'
 }

@@ -83,7 +83,7 @@ export class GuestRecovery {
     if (!sample.ok) return unsure(sample.sentence)
     const { config, tasks } = look.value
     if (tasks === undefined) return unsure(`The tasks of ${guest.node} cannot be read.`)
-    if (elapsedMs(began, clock.now()) > FINAL_CHECK_LIMIT_MS) return unsure(`${guest.node} answers too slowly.`)
+    if (elapsedMs(began, clock.now()) > FINAL_CHECK_LIMIT_MS) return unsure(`${guest.node} is responding too slowly.`)
     this.#tracks.sampled(guest, sample.value)
     const model = this.#parts.model()
     const listed = model.guests.find(({ id, node }) => id === guest.id && node === guest.node)

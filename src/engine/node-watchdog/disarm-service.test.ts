@@ -217,7 +217,7 @@ describe('a temporary disarm', () => {
     await pass(clock, 20_000)
     ha.fails = Array(20).fill({ ok: false, code: 'no-quorum', sentence: 'pve1 has no quorum.' })
     await pass(clock, 400_000)
-    expect(late.get('pve1')).toContain('pve1 should be armed again by now, but is not')
+    expect(late.get('pve1')).toContain('pve1 should have been armed again by now, but is not')
     await pass(clock, 600_000)
     expect(ha.armed).toBe('armed')
     expect(late.get('pve1')).toBeUndefined()

@@ -242,7 +242,7 @@ export class DisarmRun {
   #watchLateness(row: DisarmRow, sentence: string, now: At): void {
     if (row.goal !== 'armed' || elapsedMs(row.since, now) < LATE_MS) return
     this.#late = true
-    this.#parts.late(row, `The watchdog of ${row.node} should be armed again by now, but is not. ${sentence}`)
+    this.#parts.late(row, `The watchdog of ${row.node} should have been armed again by now, but is not. ${sentence}`)
   }
 
   /** Sleeps until the next poll. Once the watchdog is disarmed, no polling is needed before the deadline. */

@@ -122,7 +122,7 @@ export class Election {
     this.leader = undefined
     this.replica.discard()
     this.#become('detached')
-    const sentence = `${name} has found no leader for ${durationText(leaseMs)}. It keeps monitoring and alerting on its own, but will not switch anything off.`
+    const sentence = `${name} has not seen a leader for ${durationText(leaseMs)}. It keeps monitoring and alerting on its own, but will not switch anything off.`
     this.#parts.feed({ kind: 'noted', code: 'pair-detached', sentence })
   }
 
@@ -250,7 +250,7 @@ export class Election {
 
   async #lead(term: Term, entries: Entries, hasJoined: boolean): Promise<SharedResult> {
     if (entries.get(LEADER) !== term.key) {
-      this.#lose('Its key in etcd is gone.')
+      this.#lose('Its leader key is no longer in etcd.')
       return DONE
     }
     this.replica.advanceTo(term.count)
@@ -270,7 +270,7 @@ export class Election {
     const witness = this.roster.others().find(({ ahead = 0 }) => ahead > term.count)
     if (witness === undefined) return
     term.skipTo(witness.ahead ?? 0)
-    const doubt = `etcd was emptied or restored from a backup: ${witness.name} has seen changes that it no longer holds.`
+    const doubt = `etcd was emptied or restored from a backup: ${witness.name} has seen changes that are now missing from it.`
     if (metaOf(this.#parts.state()).forcedDryRun === undefined) this.#feed({ doubt })
   }
 

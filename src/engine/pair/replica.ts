@@ -118,7 +118,7 @@ export class Replica {
       return { anchor, count: foundCount, rows: changes, doubt: unreadable.length === 0 ? undefined : doubt }
     }
     if (this.#count === 0 && foundCount === 0) return { anchor, count: 0, doubt: storeLost }
-    const doubt = `etcd was emptied, restored from a backup or left half filled, so ${this.#parts.settings.name} has filled it from its own copy, which may lack the last changes.`
+    const doubt = `etcd was emptied, restored from a backup or only partly written, so ${this.#parts.settings.name} has rebuilt it from its local copy. The most recent changes may be missing.`
     return { anchor, count: Math.max(this.#count, foundCount) + RESTORE_COUNT_JUMP, doubt }
   }
 

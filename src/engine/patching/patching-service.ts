@@ -69,7 +69,8 @@ export class PatchingService implements Patching {
   async act(request: GuestRequest): Promise<PatchGuestResult> {
     const found = await this.#find(request)
     if (!found.ok) return found
-    if (request.action === 'release' && found.own.length === 0) return { ok: true, sentence: 'No snapshot is left.' }
+    if (request.action === 'release' && found.own.length === 0)
+      return { ok: true, sentence: 'There are no snapshots to remove.' }
     const { state, hostOf, clock } = this.#parts
     const { name, node, lock } = found.guest
     const [hold] = holdsOn(state(), 'patching', { node, host: hostOf(found.cluster, node) }, clock.now())
@@ -119,7 +120,7 @@ export class PatchingService implements Patching {
     const { guest, points, own } = found
     const { clock, ownAddresses } = this.#parts
     if (guest.running !== true)
-      return refuse(`${guest.name} is not running. If its address responds, that is a different machine.`)
+      return refuse(`${guest.name} is not running. If its address responds, another machine is using it.`)
     const isSelf = runsWatchdog(guest, ownAddresses())
     const snapshot = snapshotName(new Date(clock.now().wallMs).toISOString())
     const taken = await this.#change(found, { do: 'take-snapshot', snapshot, description: SNAPSHOT_DESCRIPTION })

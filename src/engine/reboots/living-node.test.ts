@@ -139,7 +139,7 @@ describe('a query', () => {
     expect(await watch.reboots('pve9')).toEqual({
       ok: false,
       code: 'no-such-node',
-      sentence: 'No node of a Proxmox cluster is called pve9. Seen so far: pve1, pve2.',
+      sentence: 'There is no Proxmox node called pve9. Known nodes: pve1, pve2.',
     })
     const other = new FakeWatch('away', [bench.pve1])
     other.poll()

@@ -73,8 +73,8 @@ export class RebootWatch {
       const paths = found.map(({ key }) => `${key.cluster}/${key.node}`).join(' or ')
       return `There are several nodes called ${name}: specify ${paths}.`
     }
-    if (fates.length === 0) return 'No node of a Proxmox cluster has been seen yet.'
-    return `No node of a Proxmox cluster is called ${name}. Seen so far: ${fates.map(({ key }) => key.node).join(', ')}.`
+    if (fates.length === 0) return 'No Proxmox node has responded yet.'
+    return `There is no Proxmox node called ${name}. Known nodes: ${fates.map(({ key }) => key.node).join(', ')}.`
   }
 
   #checkCluster(cluster: RebootWatchCluster): void {

@@ -69,7 +69,7 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
   /** Computes an update plan. Only one plan runs at a time, because apt locks its package lists. */
   async plan(options: RunOptions): Promise<PlanAnswer> {
     if (this.#planning !== undefined) {
-      return failure('update-in-progress', 'Another plan is being made. Try again in a minute.')
+      return failure('update-in-progress', 'Another update plan is being computed. Try again in a minute.')
     }
     this.#planning = this.#plan(options).finally(() => {
       this.#planning = undefined

@@ -51,7 +51,7 @@ function checkUps({ state, clock, ups }: RehearsalParts, policy: UpsPolicy, name
     ]
     parts.push(ok(name, `It is responding: ${[status.join(' '), ...left].join(', ')}.`))
     if (runtimeMs === undefined) {
-      parts.push(hint(name, 'It reports no runtime: stages begin by time and charge only.'))
+      parts.push(hint(name, 'The UPS reports no runtime, so stages are triggered only by time and charge.'))
     }
   }
   const words = statusReadingOf(known)
@@ -77,7 +77,7 @@ function checkCluster(state: State, policy: UpsPolicy, watch: ClusterWatch): Reh
   const site = state.powerSites[cluster]
   const fed = policy.hosts.filter(({ host }) => site?.nodes.some((node) => node.host === host))
   if (site === undefined || !site.trusted) {
-    return [failed(cluster, 'No node with quorum has recently reported what is running.')]
+    return [failed(cluster, 'No node with quorum has recently reported which guests are running.')]
   }
   const guests = fed.flatMap(({ host }) => runningGuestsOfHost(state, host))
   const locked = guests.filter(({ guest }) => guest.locked).map(({ guest }) => `${guest.name} (${guest.guest})`)
@@ -94,7 +94,7 @@ function checkCluster(state: State, policy: UpsPolicy, watch: ClusterWatch): Reh
 
 function checkPrivileges({ cluster, lacks }: PowerSite): RehearsalResult[] {
   if (lacks === undefined) return [failed(cluster, 'The privileges of the API token could not be read.')]
-  if (lacks.length === 0) return [ok(cluster, 'The API token may shut down guests and nodes.')]
+  if (lacks.length === 0) return [ok(cluster, 'The API token is allowed to shut down guests and nodes.')]
   return lacks.map(({ for: what, sentence }) => (what === 'ceph' ? hint : failed)(cluster, `For ${what}: ${sentence}.`))
 }
 
@@ -137,15 +137,18 @@ async function checkShutdownMethod(parts: RehearsalParts, host: string, way: 'ap
   if (site === undefined || node === undefined) return failed(host, 'It is not a node of any known Proxmox cluster.')
   if (way === 'ssh') {
     const shell = parts.shells().find((each) => each.cluster === site.cluster && each.reaches(node.node))
-    if (shell === undefined) return failed(host, 'SSH to it is not configured.')
+    if (shell === undefined) return failed(host, 'SSH is not configured for this host.')
     const looked = await shell.look(node.node)
     return looked.ok ? ok(host, 'It is reachable over SSH.') : failed(host, `SSH: ${looked.sentence}`)
   }
   const watch = parts.watches().find(({ cluster }) => cluster === site.cluster)
   const own = watch?.endpoints().find((endpoint) => endpoint.node === node.node)
   if (!node.online) return failed(host, `It is offline in cluster ${site.cluster}.`)
-  if (own === undefined) return hint(host, 'It has no endpoint of its own: another node forwards the shutdown command.')
-  return own.ok ? ok(host, 'Its API answers.') : failed(host, own.lastError?.sentence ?? 'Its API is not responding.')
+  if (own === undefined)
+    return hint(host, 'It has no API endpoint configured, so another node will forward the shutdown command.')
+  return own.ok
+    ? ok(host, 'Its API is responding.')
+    : failed(host, own.lastError?.sentence ?? 'Its API is not responding.')
 }
 
 /**
@@ -160,12 +163,13 @@ function checkStartMethod(
   if (way === 'firmware') return []
   if (way === 'wake') {
     const unproven = 'only a real shutdown can prove that this works'
-    if (mac !== undefined) return [ok(host, `It is woken by a magic packet from the watchdog to ${mac}; ${unproven}.`)]
+    if (mac !== undefined)
+      return [ok(host, `The watchdog will wake it with a Wake-on-LAN packet to ${mac}; ${unproven}.`)]
     if (comeback?.by !== 'node') return []
     const nodes = Object.values(state.powerSites).flatMap((site) => site.nodes)
     const isKnown = nodes.find((node) => node.host === host)?.wakeable === true
-    if (isKnown) return [ok(host, `It is woken by a running node of its cluster; ${unproven}.`)]
-    return [hint(host, 'Proxmox may not know the MAC address to wake it by: set `mac` to be sure.')]
+    if (isKnown) return [ok(host, `A running node of its cluster will wake it; ${unproven}.`)]
+    return [hint(host, 'Proxmox may not know its MAC address for Wake-on-LAN. Set `mac` to be sure.')]
   }
   const refs = state.policy.hosts.find(({ name }) => name === host)?.levels[0] ?? []
   return refs.map(({ device, outlet }) => {

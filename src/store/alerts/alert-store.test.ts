@@ -220,7 +220,7 @@ describe('a transaction', () => {
     transactOrThrow(store.alerts, (rows) => {
       escaped = rows
     })
-    expect(() => escaped?.insertIncident(incident('f1'))).toThrow('within a transaction only')
+    expect(() => escaped?.insertIncident(incident('f1'))).toThrow('only be written inside a transaction')
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
   })
 
@@ -230,7 +230,7 @@ describe('a transaction', () => {
         rows.insertIncident(incident('f1'))
         store.alerts.transact(() => undefined)
       }),
-    ).toThrow('within another')
+    ).toThrow('cannot be nested')
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
     transactOrThrow(store.alerts, (rows) => {
       rows.insertIncident(incident('f2'))
@@ -242,7 +242,7 @@ describe('a transaction', () => {
 
   test('a transaction cannot be asynchronous', () => {
     const work = async (rows: AlertRows) => void rows.insertIncident(incident('f1'))
-    expect(() => store.alerts.transact(work)).toThrow('cannot wait')
+    expect(() => store.alerts.transact(work)).toThrow('must be synchronous')
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
   })
 })

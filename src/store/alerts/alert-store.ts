@@ -54,7 +54,7 @@ export class SqliteAlertStore implements AlertStore {
     const encoded = encodeIncoming(incoming)
     if ('json' in encoded && Number.isFinite(receivedMs)) return this.#group.add(encoded.json, receivedMs)
     const reason = 'invalid' in encoded ? encoded.invalid : 'the time is not a number'
-    return Promise.resolve(failure('invalid', `${WRITE_FAILED}: one is malformed (${reason}).`))
+    return Promise.resolve(failure('invalid', `${WRITE_FAILED}: an alert is malformed (${reason}).`))
   }
 
   /** Adds a row to the inbox inside the caller's transaction. `json` must come from `encodeIncoming`. */

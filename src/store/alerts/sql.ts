@@ -86,7 +86,7 @@ export class AlertSql {
    * one by one.
    */
   #writing(sql: string): StatementSync {
-    if (!this.#database.isTransaction) throw new Error('Rows of the alert path are written within a transaction only.')
+    if (!this.#database.isTransaction) throw new Error('Alert rows can only be written inside a transaction.')
     return this.#prepared(sql)
   }
 

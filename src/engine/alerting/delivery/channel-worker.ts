@@ -170,7 +170,7 @@ export class ChannelWorker {
     try {
       await job.run(this.#directSender())
     } catch (error) {
-      this.#internalError(error, `An internal error kept a message from being sent to ${this.#channel.name}.`)
+      this.#internalError(error, `A message to ${this.#channel.name} was not sent because of an internal error.`)
       job.cancel()
     }
   }
@@ -300,10 +300,10 @@ export async function callNotifier(
 
 async function callReadBack(notifier: Notifier, ref: string, clock: Clock, stop: AbortSignal): Promise<ReadBack> {
   const found = await callWithDeadline(clock, stop, async (signal): Promise<ReadBack> => {
-    return (await notifier.readBack?.(ref, signal)) ?? { ok: false, sentence: 'It cannot be read back.' }
+    return (await notifier.readBack?.(ref, signal)) ?? { ok: false, sentence: 'This channel cannot verify delivery.' }
   })
-  if (typeof found === 'string') return { ok: false, sentence: 'It could not be read back in time.' }
-  return 'failed' in found ? { ok: false, sentence: `It could not be read back: ${found.failed}` } : found
+  if (typeof found === 'string') return { ok: false, sentence: 'Verifying the delivery timed out.' }
+  return 'failed' in found ? { ok: false, sentence: `The delivery could not be verified: ${found.failed}` } : found
 }
 
 type DeadlineResult<T> = T | 'stopped' | 'overdue' | { readonly failed: string }

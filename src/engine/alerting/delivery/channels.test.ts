@@ -162,7 +162,7 @@ describe('a message', () => {
       'uplink-back',
       'channel-works',
     ])
-    expect(bench.story('HostDown')).toContain('note: anna put it back into the queue of chat.')
+    expect(bench.story('HostDown')).toContain('note: anna queued the message again for chat.')
     await bench.stop()
   })
 

@@ -47,7 +47,7 @@ export class RemovedChannels {
         work.after(() => this.#names.delete(channel))
         break
       }
-      moveToDeadLetters(work, delivery, 'channel-gone', `The channel ${channel} is not configured any more.`)
+      moveToDeadLetters(work, delivery, 'channel-gone', `The channel ${channel} is no longer configured.`)
     }
     return true
   }

@@ -23,7 +23,7 @@ describe('while the state cannot be written', () => {
     expect(bench.channel('mail').received).toEqual([])
     expect(bench.path.deliveries({ limit: 9 })).toMatchObject([{ channel: 'chat', state: 'delivered' }])
     expect(bench.story('StoreUnavailable')).toContain(
-      'sent: It was delivered by chat while the state could not be written.',
+      'sent: It was delivered by chat while the state database was not writable.',
     )
     // The resolution is sent through the regular path.
     await bench.take({ ...alert, status: 'resolved' })

@@ -214,7 +214,7 @@ function recordDelivered(
   rows.updateDelivery(withoutProgress(delivery))
   const isDone = isFinalMessage(sent, setup.edits(channel))
   storeMessageRef(work, channel, sent, isDone ? undefined : (outcome.ref ?? sent.edit))
-  const note = outcome.note === undefined ? '.' : `, but only in part: ${outcome.note}`
+  const note = outcome.note === undefined ? '.' : `, but only partially: ${outcome.note}`
   addTimelineEntries(work, sent.incidents, [
     { kind: 'sent', sentence: `${describeDelivery(sent, setup.edits(channel))} ${channel}${note}` },
   ])

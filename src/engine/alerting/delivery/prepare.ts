@@ -261,8 +261,8 @@ function dropSentElsewhere(work: AlertTransaction, delivery: Delivery, elsewhere
 
 function sentenceOf(channel: string, byOther: boolean): string {
   return byOther
-    ? `The other relay has delivered it, so it is not sent to ${channel}.`
-    : `It was delivered by ${channel} while the state could not be written.`
+    ? `The other relay already delivered this alert, so it was not sent to ${channel}.`
+    : `It was delivered by ${channel} while the state database was not writable.`
 }
 
 function hookEvents({ rows, nowMs }: AlertTransaction, delivery: Delivery, relay: Relay): readonly AlertEvent[] {

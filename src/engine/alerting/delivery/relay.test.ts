@@ -33,7 +33,7 @@ describe('the second relay', () => {
     await bench.pass(HOUR)
     expect(bench.channel('chat').received).toEqual([])
     expect(peer.asked).toEqual([[expect.stringMatching(/^[0-9a-f]{16}:firing:1000$/)]])
-    expect(bench.story('HostDown')).toContain('sent: The other relay has delivered it (firing).')
+    expect(bench.story('HostDown')).toContain('sent: The other relay already delivered this alert (firing).')
     expect(bench.path.list({ limit: 9 })).toMatchObject([{ told: true }])
     // The resolution is a separate event.
     peer.answer = all('unknown')
@@ -120,7 +120,9 @@ describe('a relay that was down, or whose channel was', () => {
     await bench.pass(20 * MINUTE)
     expect(bench.channel('chat').received).toEqual(['firing Own'])
     expect(bench.path.deliveries({ states: ['dropped'], limit: 9 })).toHaveLength(1)
-    expect(bench.story('HostDown').at(-1)).toBe('sent: The other relay has delivered it, so it is not sent to chat.')
+    expect(bench.story('HostDown').at(-1)).toBe(
+      'sent: The other relay already delivered this alert, so it was not sent to chat.',
+    )
     await bench.stop()
   })
 

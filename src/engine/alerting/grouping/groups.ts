@@ -198,7 +198,7 @@ function staysQuiet({ nowMs, setup }: AlertTransaction, { severity }: Incident):
 /** Marks an incident as notified after the other relay delivered it, so that its resolution is sent too. */
 function sentByOtherRelay(work: AlertTransaction, incident: Incident, event: AlertEvent): void {
   addTimelineEntries(work, incident.id, [
-    { kind: 'sent', sentence: `The other relay has delivered it (${event.kind}).` },
+    { kind: 'sent', sentence: `The other relay already delivered this alert (${event.kind}).` },
   ])
   if (!incident.told) work.rows.updateIncident(markNotified(incident, work.setup.policy.remindEveryMs, work.nowMs))
 }

@@ -48,7 +48,7 @@ describe('a drill', () => {
       {
         channel: 'alertmanager',
         ok: false,
-        sentence: 'It was accepted but did not come back through the hook within 2 min.',
+        sentence: 'The test alert was accepted but did not come back through the webhook within 2 min.',
       },
       { channel: 'chat', ok: false, sentence: 'It was accepted but cannot be found in the channel.' },
       { channel: 'mail', ok: false, sentence: 'it answered 401' },

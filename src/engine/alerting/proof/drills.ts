@@ -246,7 +246,7 @@ export class Canaries {
       const { note } = sent.outcome
       if (returned === undefined) return withNote(acceptedResult(channel, sent.found, accepted), note)
       if (await returned.promise) return withNote(returnedResult(channel, this.#took(begunMs)), note)
-      const sentence = `It was accepted but did not come back through the hook within ${durationText(RETURN_MS)}.`
+      const sentence = `The test alert was accepted but did not come back through the webhook within ${durationText(RETURN_MS)}.`
       return { channel, ok: false, sentence }
     } finally {
       returned?.forget()
@@ -270,7 +270,7 @@ export class Canaries {
   }
 
   async #send(channel: string, message: Message, tries: number): Promise<CanaryAttempt | string> {
-    let last: CanaryAttempt | string = 'It was not tried.'
+    let last: CanaryAttempt | string = 'The message was not sent.'
     let inMs = 0
     for (let attempt = 1; attempt <= tries; attempt += 1) {
       last = await this.#try(channel, message, inMs)
@@ -308,7 +308,7 @@ async function sendAndReadBack(message: Message, line: DirectSender): Promise<Ca
 
 /** Appends the note about a partial delivery to a successful result. */
 function withNote(leg: ChannelTestResult, note: string | undefined): ChannelTestResult {
-  return note === undefined ? leg : { ...leg, sentence: `${leg.sentence} But ${note}.` }
+  return note === undefined ? leg : { ...leg, sentence: `${leg.sentence} However, ${note}.` }
 }
 
 function acceptedResult(channel: string, found: ReadBack | undefined, latencyMs: number): ChannelTestResult {
@@ -340,6 +340,6 @@ function returnedResult(channel: string, latencyMs: number): ChannelTestResult {
     ok: true,
     proof: 'returned',
     latencyMs,
-    sentence: `It came back through the hook after ${latencyMs} ms.`,
+    sentence: `The test alert came back through the webhook after ${latencyMs} ms.`,
   }
 }
