@@ -51,8 +51,7 @@ class Event extends FakeDaemon {
   asked: (readonly [string, number | undefined])[] = []
   reboots: ((node: string, boot?: number) => Promise<RebootsAnswer>) | undefined = async (node, boot) => {
     this.asked.push([node, boot])
-    if (node === 'pve9')
-      return { ok: false, code: 'no-such-node', sentence: 'No node of a Proxmox cluster is called pve9.' }
+    if (node === 'pve9') return { ok: false, code: 'no-such-node', sentence: 'There is no Proxmox node called pve9.' }
     const reboots = REBOOTS.filter((each) => boot === undefined || each.boot === boot)
     if (reboots.length > 0) return { ...ALL, reboots }
     return { ok: false, code: 'no-such-boot', sentence: 'Only 3 reboots of pve2 are known.' }
@@ -91,7 +90,7 @@ describe('why NODE', () => {
   })
 
   it('why reports an unknown node or reboot', async () => {
-    expect(await why('pve9')).toEqual({ code: 1, out: '', err: 'No node of a Proxmox cluster is called pve9.\n' })
+    expect(await why('pve9')).toEqual({ code: 1, out: '', err: 'There is no Proxmox node called pve9.\n' })
     expect(await why('pve2', '--boot', '-9')).toEqual({ code: 1, out: '', err: 'Only 3 reboots of pve2 are known.\n' })
     const { reboots: answer } = daemon
     daemon.reboots = undefined

@@ -50,7 +50,7 @@ test('a second and a third process are refused the state lock, with the pid of t
   expect(first.answer).toEqual({ ok: true })
   const second = await instance()
   expect(second.answer).toMatchObject({ ok: false, code: 'in-use', pid: first.child.pid })
-  expect(second.answer.sentence).toContain(`(pid ${first.child.pid}) already runs on the state in ${directory}`)
+  expect(second.answer.sentence).toContain(`(pid ${first.child.pid}) is already using the state directory ${directory}`)
   expect(acquireLock(directory)).toMatchObject({ ok: false, code: 'in-use', pid: first.child.pid })
 })
 

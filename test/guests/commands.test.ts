@@ -69,7 +69,7 @@ test('a stopped VM gets its device at once, and enabling it again keeps its acti
   const status = { value: { device: { action: 'poweroff' }, pending: undefined } }
   expect(await commands.enable({ ...ORDER, action: 'poweroff', inside: false })).toMatchObject(status)
   expect(await commands.enable({ ...ORDER, inside: false })).toMatchObject(status)
-  expect(await commands.enable({ ...ORDER, inside: true })).toMatchObject(saying('needs a running Linux guest'))
+  expect(await commands.enable({ ...ORDER, inside: true })).toMatchObject(saying('must be a running Linux VM'))
   expect(calls(/^PUT/)).toHaveLength(1)
 })
 
@@ -111,11 +111,11 @@ test.for<[string, string, (site: GuestSite) => unknown]>([
   ['failed', 'its watchdog did not reset it', (site) => Object.assign(site.system().frozen!, { expiresMs: undefined })],
   [
     'failed',
-    'nothing feeds its watchdog after the boot',
+    'nothing is feeding its watchdog after the reboot',
     (site) => Object.assign(site.system(), { feeder: undefined }),
   ],
   ['failed', 'Check its console', (site) => Object.assign(site.system(), { agent: 'stopped' })],
-  ['passed', 'feeds it again', () => {}],
+  ['passed', 'is feeding the watchdog again', () => {}],
 ])(
   'the watchdog test runs to its end even if the reply to the hang command is lost: %s, %s',
   async ([state, words, happen]) => {

@@ -188,7 +188,7 @@ test('a VM is reset after a final check that takes 30 seconds, but not after a l
   const site = await lastLook((site) => site.advance(30_001))
   expect(resets(site)).toBe(0)
   expect(site.said('guest-hung')).toEqual([
-    expect.stringContaining('pve1 answers too slowly. (Reason code: last-look)'),
+    expect.stringContaining('pve1 is responding too slowly. (Reason code: last-look)'),
   ])
 })
 

@@ -166,7 +166,7 @@ describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why
     await answer(first, /^Healthy/, 'proxmox-watchdog', 'health')
     expect(await start('')).toMatchObject({
       code: 74,
-      err: expect.stringMatching(/^Another watchdog .* already runs on the state/),
+      err: expect.stringMatching(/^Another watchdog .* is already using the state directory/),
     })
   }, 120_000)
 })

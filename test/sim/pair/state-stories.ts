@@ -78,7 +78,7 @@ export const STATE_STORIES = {
     site.a.disk = { ...EMPTY_SNAPSHOT, hosts: MANY }
     site.at('written', () => site.at('written', (a) => a.kill()))
     await site.open()
-    assert.match(doubt(await site.successor()), /half filled/)
+    assert.match(doubt(await site.successor()), /partly written/)
   },
   async 'without etcd nothing is cut, no budget is spent, and both etcd and the dead host are reported'(site) {
     await site.open()
