@@ -240,7 +240,10 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'in dry-run the plan acts',
-    edits: edit('ups/step.ts', "['dry-run']).length > 0", "['dry-run']).length < 0"),
+    edits: [
+      ...edit('ups/step.ts', "['dry-run']).length > 0", "['dry-run']).length < 0"),
+      ...edit('ups/stages.ts', 'holds.length > 0', 'false'),
+    ],
     first: 'in a power failure, dry-run',
   },
   {
